@@ -14,9 +14,9 @@ orrery_library(orrery_workloads
           txn/protocol_client.cc txn/protocol_reads.cc txn/protocol_writes.cc txn/stepwise_workload.cc txn/version_ledger.cc
           backup/backup_operator.cc backup/backup_workload.cc backup/raw_history.cc
           etcd/etcd_ledger.cc etcd/etcd_workload.cc
-          feed/feed_consumer.cc feed/feed_follower.cc feed/feed_workload.cc
+          feed/erasable_keys.cc feed/feed_consumer.cc feed/feed_follower.cc feed/feed_workload.cc
           sql/analyze.cc sql/cell.cc sql/expression.cc sql/select.cc sql/table.cc sql/types_workload.cc
-          admin/admin_workload.cc admin/gc_client.cc admin/key_limit_workload.cc admin/metadata_workload.cc
+          admin/admin_workload.cc admin/gc_client.cc admin/key_limit_workload.cc admin/late_copies.cc admin/metadata_workload.cc
           admin/settings_workload.cc admin/shards_workload.cc admin/upgrade_workload.cc
           admin/region_audit.cc admin/routing_workload.cc admin/safe_point_workload.cc admin/topology_checks.cc
           admin/v1_routing.cc
@@ -30,7 +30,8 @@ orrery_library(orrery_workloads
             orrery_watch_proto
             nlohmann_json::nlohmann_json)
 orrery_test(orrery_workloads_test
-  SOURCES timestamp_workload_test.cc txn/package_row_test.cc values_test.cc
+  SOURCES backup/raw_history_test.cc etcd/etcd_ledger_test.cc feed/erasable_keys_test.cc
+          timestamp_workload_test.cc txn/package_row_test.cc values_test.cc
           txn/abort_audit_test.cc txn/version_ledger_test.cc vanishing_values_test.cc admin/region_audit_test.cc
   LIBRARIES orrery_workloads)
 orrery_test(orrery_redis_workloads_test SOURCES ${redis_workload_tests} LIBRARIES orrery_workloads)

@@ -62,11 +62,13 @@ void CounterWorkload::Increment(WorkloadClient& client, uint64_t key, const std:
   const check::MicroOp increment = check::Increment(recorder().Int(key), recorder().Int(1), recorder().Int(next));
   Recorder::Pending pending = beside ? Recorder::Pending(recorder(), client, increment, Recorder::Pending::Beside())
                                      : Recorder::Pending(recorder(), client, increment);
+  Recorder::Comparison comparison(recorder(), increment.key);
   const Result<KvClient::SwapOutcome> outcome =
       client.kv.CompareAndSwap(Key(kPrefix, key), current, MakeValue(next, options().value_bytes), deadline);
   if (!outcome.ok()) return pending.Failed(outcome.status());
-  if (!outcome->swapped) return pending.Refused(RefusalCause::kConflict);
-  pending.Ok(increment);
+  if (outcome->swapped) return pending.Ok(increment);
+  comparison.Found(outcome->current, current);
+  pending.Refused(RefusalCause::kConflict);
 }
 
 Status CounterWorkload::Finish(WorkloadClient& client, Deadline deadline) {

@@ -48,7 +48,11 @@ void Expiries::Advance() {
 
 void Expiries::Saw(const ClusterTime::Mark& began, check::Value key, check::Value value) {
   const auto entry = values_.find({key.code(), value.code()});
-  if (entry == values_.end() || entry->second.latest_ms == 0 || !overdue_.empty()) return;
+  if (entry == values_.end() || !overdue_.empty()) return;
+  if (entry->second.latest_ms == 0) {  // Its write has no answer, but has taken effect by now.
+    entry->second.latest_ms = ExpiryMs(time_->fastest_ms(), entry->second.ttl_s);
+    return;
+  }
   const uint64_t now_ms = time_->SlowestSince(began);
   if (now_ms < entry->second.latest_ms) return;
   const check::ValueTable& names = recorder_.history().values();

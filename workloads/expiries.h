@@ -44,8 +44,8 @@ class Expiries {
     check::Value value;
     uint64_t ttl_s = 0;
     ClusterTime::Mark began;
-    uint64_t earliest_ms = 0;  ///< This and the next are 0 until the write is acknowledged.
-    uint64_t latest_ms = 0;
+    uint64_t earliest_ms = 0;  ///< 0 until the write is acknowledged.
+    uint64_t latest_ms = 0;    ///< 0 until it is acknowledged or seen.
   };
 
   uint64_t EarliestMs(const Expiring& value) const;

@@ -55,6 +55,23 @@ void Recorder::Pending::Refused(RefusalCause cause) {
   End(check::Outcome::kFail, {});
 }
 
+Recorder::Comparison::Comparison(Recorder& recorder, check::Value key)
+    : recorder_(recorder),
+      read_(check::Read(key)),
+      op_(recorder.history_.Invoke(recorder.next_process_++, std::span(&read_, 1), recorder.Now())) {}
+
+Recorder::Comparison::~Comparison() {
+  if (!ended_)
+    recorder_.history_.Complete(op_, check::Outcome::kFail, std::span<const check::MicroOp>(), recorder_.Now());
+}
+
+void Recorder::Comparison::Found(const std::optional<Bytes>& current, const std::optional<Bytes>& expected) {
+  ORRERY_ASSERT(!ended_);
+  ended_ = true;
+  read_.value = current == expected ? recorder_.Text("the expected value, without a swap") : recorder_.Stored(current);
+  recorder_.history_.Complete(op_, check::Outcome::kOk, std::span(&read_, 1), recorder_.Now());
+}
+
 check::OpIndex Recorder::Invoke(uint32_t process, const WorkloadClient& client,
                                 std::span<const check::MicroOp> micros) {
   const check::OpIndex op = history_.Invoke(process, micros, Now());

@@ -66,6 +66,24 @@ class Recorder {
     bool ended_ = false;
   };
 
+  /// The value that a compare-and-swap reports when it does not swap, as a read during the same call. It is not
+  /// counted, and is void unless Found is called.
+  class Comparison {
+   public:
+    Comparison(Recorder& recorder, check::Value key);
+    ~Comparison();
+    Comparison(const Comparison&) = delete;
+    Comparison& operator=(const Comparison&) = delete;
+
+    void Found(const std::optional<Bytes>& current, const std::optional<Bytes>& expected);
+
+   private:
+    Recorder& recorder_;
+    check::MicroOp read_;
+    check::OpIndex op_;
+    bool ended_ = false;
+  };
+
   /// Begins an operation that no client asked for. It is not counted, and stays open unless the caller completes it.
   check::OpIndex InvokeAside(const check::MicroOp& micro);
   /// Such an operation: from now on the store may turn `value` into nil, once, at any time.

@@ -108,6 +108,7 @@ void RegisterWorkload::Swap(WorkloadClient& client, const Operation& operation) 
   const uint64_t desired = ValueNumber(client.index, operation.ordinal);
   check::MicroOp swap = check::Cas(Register(key), NumberValue(expected), NumberValue(desired));
   Recorder::Pending pending(recorder(), client, swap);
+  Recorder::Comparison comparison(recorder(), swap.key);
   const RangeDeletions::Writing writing(range_deletions_, swap.key, swap.value);
   const ClusterTime::Mark began = expiries_.Begin(client.cluster_time);
   expiries_.Write(swap.key, swap.value, operation.detail);
@@ -124,6 +125,7 @@ void RegisterWorkload::Swap(WorkloadClient& client, const Operation& operation) 
     expiries_.Written(swap.key, swap.value);
     known_[client.index][key] = desired;
   } else {
+    comparison.Found(outcome->current, expected_bytes);
     known_[client.index][key] = outcome->current ? ParseValue(*outcome->current) : std::nullopt;
   }
   pending.Ok(swap);

@@ -106,6 +106,20 @@ TEST_CASE("Expiries: a value must be gone once every store is past its latest ex
   CHECK(!r.expiries.overdue().empty());
 }
 
+TEST_CASE("Expiries: a value whose write had no answer must expire once it was seen") {
+  ValueWithTtl r;
+  const check::Value two = r.recorder.Int(2);
+  r.expiries.Write(r.key, two, 2);
+  r.StoresAt({20'000, 20'000});
+  r.Finds(two);
+  r.StoresAt({21'999, 22'000});
+  r.Finds(two);
+  CHECK(r.expiries.overdue().empty());
+  r.StoresAt({22'000, 22'000});
+  r.Finds(two);
+  CHECK(!r.expiries.overdue().empty());
+}
+
 TEST_CASE("Expiries: a store that restarts during a read may not know that the value is overdue") {
   ValueWithTtl r;
   r.StoresAt({20'000, 20'000});

@@ -57,6 +57,17 @@ TEST_CASE("AvailabilityLaw: a client that a healthy cluster leaves alone is noti
     scene.law.OnAsked(kClient, scene.sight.now);
     CHECK(scene.Wait(seconds(4)).empty());
   }
+  SUBCASE("a refusal is no failure, and no success either") {
+    scene.law.OnAnswered(kClient, false, scene.sight.now);
+    for (int i = 0; i < 10; ++i) {
+      scene.law.OnAsked(kClient, scene.sight.now);
+      CHECK(scene.Wait(milliseconds(500)).empty());
+      scene.law.OnDeclined(kClient, scene.sight.now);
+      CHECK(scene.Wait(seconds(1)).empty());
+    }
+    scene.law.OnAsked(kClient, scene.sight.now);
+    CHECK_FALSE(scene.Wait(seconds(2)).empty());
+  }
   SUBCASE("it waits for somebody else's transaction") {
     scene.law.OnWaits(kClient, scene.sight.now);
     CHECK(scene.Wait(seconds(4)).empty());

@@ -9,6 +9,12 @@
 
 namespace orrery::faults {
 
+/// Whether all that a client has counted between the two was refused with a cause, or skipped.
+inline bool WasOnlyDeclined(const WorkloadStats& before, const WorkloadStats& after) {
+  return after.refused + after.skipped > before.refused + before.skipped &&
+         after.total() - after.refused == before.total() - before.refused;
+}
+
 /// For traces: "put key 3 #17".
 inline std::string Describe(const Operation& operation) {
   return fmt::format("{} key {} #{}", OperationKindName(operation.kind), operation.key, operation.ordinal);

@@ -73,12 +73,6 @@ bool IsBroken(const LawReport& law) {
   return law.verdict == LawReport::Verdict::kBroken;
 }
 
-/// Whether all that a client has counted between the two was refused with a cause, or skipped.
-bool WasOnlyDeclined(const WorkloadStats& before, const WorkloadStats& after) {
-  return after.refused + after.skipped > before.refused + before.skipped &&
-         after.total() - after.refused == before.total() - before.refused;
-}
-
 /// One run, phase by phase. The first thing that goes wrong is what the report says.
 class Simulation {
  public:

@@ -1,6 +1,8 @@
 #include "workloads/access/access_workload.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "api/access_denied.h"
 #include "api/pd_admin_api.h"
@@ -73,7 +75,7 @@ Status AccessWorkload::Perform(Step& step) {
     case OperationKind::kReadGroup: return ScanAcrossAreas(step);
     case OperationKind::kResolve: return ForgeCommit(step);
     case OperationKind::kAdd: return AskRedis(step);
-    case OperationKind::kInspect: return TryRevokedLease(step);
+    case OperationKind::kInspect: return TryLease(step);
     case OperationKind::kLookUp: return TryClusterPage(step);
     case OperationKind::kImport: return Generate(step);
     default: return Administer(step);
@@ -149,7 +151,9 @@ Status AccessWorkload::SwitchLease(Step& step) {
   change.set_kind(grants ? accesspb::Change::GRANT_ROLES : accesspb::Change::REVOKE_ROLES);
   change.set_name(TenantUser(tenant));
   change.add_roles(LeaseRole(tenant));
-  if (grants) lease = {.grants_sent = lease.grants_sent + 1, .revoked_at = {}, .may_be_revoked = lease.may_be_revoked};
+  std::set<StoreId>& undone = grants ? lease.revoked_at : lease.granted_at;
+  if (std::exchange(lease.was_last_granted, grants) != grants) ++lease.reversals_sent;
+  undone.clear();
   // The listener's user is deleted and imported again in its rounds.
   const bool is_listener = has_listener() && tenant == options().clients - 1;
   const bool may_be_missing = is_listener || (!grants && lease.may_be_revoked);
@@ -164,12 +168,25 @@ Status AccessWorkload::SwitchLease(Step& step) {
   std::vector<StoreId> stores;
   for (const auto& [store, facts] : step.cluster.configuration().stores) stores.push_back(store);
   const AccessClient::Spread spread = access.Sync(*revision, stores, SoonFor(step));
-  if (grants) return Status::Ok();
-  lease.revoked_at.insert(stores.begin(), stores.end());
-  for (const StoreId store : spread.unreached) lease.revoked_at.erase(store);
-  ORRERY_PROBE(step.client.runtime.probes, "workload.access.revoked");
-  if (!spread.unreached.empty()) ORRERY_PROBE(step.client.runtime.probes, "workload.access.store_not_reached");
-  return Status::Ok();
+  std::set<StoreId>& reached = grants ? lease.granted_at : lease.revoked_at;
+  reached.insert(stores.begin(), stores.end());
+  for (const StoreId store : spread.unreached) reached.erase(store);
+  if (!grants) ORRERY_PROBE(step.client.runtime.probes, "workload.access.revoked");
+  if (!grants && !spread.unreached.empty())
+    ORRERY_PROBE(step.client.runtime.probes, "workload.access.store_not_reached");
+  return is_listener ? Status::Ok() : CheckRoles(step, tenant, grants);
+}
+
+Status AccessWorkload::CheckRoles(Step& step, uint32_t tenant, bool has_lease) {
+  AccessClient access(step.client.runtime, *step.client.rpc, *step.client.pd);
+  ORRERY_ASSIGN_OR_RETURN(const accesspb::Policy policy, access.Read(step.deadline));
+  std::set<std::string> wanted = {TenantUser(tenant)};
+  if (has_lease) wanted.insert(LeaseRole(tenant));
+  std::set<std::string> found;
+  for (const accesspb::User& user : policy.users()) {
+    if (user.name() == TenantUser(tenant)) found.insert(user.roles().begin(), user.roles().end());
+  }
+  return Require(found == wanted, TenantUser(tenant) + " has other roles than the acknowledged changes have left");
 }
 
 Status AccessWorkload::LeaveUnfinished(Step& step) {
@@ -198,9 +215,19 @@ Status AccessWorkload::LeaveUnfinished(Step& step) {
 }
 
 Status AccessWorkload::Audit(Step& step) {
+  const Bytes guarded = TenantPrefix(step.draw.Chance(0.5) ? TenantArea::kShared : TenantArea::kSecret, 0) +
+                        std::to_string(step.operation.key);
+  if (!guarded_.contains(guarded)) {
+    ORRERY_RETURN_IF_ERROR(step.client.kv.Put(guarded, "guarded", step.deadline));
+    guarded_.insert(guarded);
+  }
   ORRERY_ASSIGN_OR_RETURN(const ScanResponse raw,
                           step.client.kv.Scan({.start = kTenantKeysBegin, .end = kTenantKeysEnd}, step.deadline));
   for (const KeyValue& pair : raw.pairs) ORRERY_RETURN_IF_ERROR(CheckValue(pair.key, pair.value));
+  for (const Bytes& key : guarded_) {
+    if (raw.more || std::ranges::count(raw.pairs, key, &KeyValue::key) > 0) continue;
+    return {StatusCode::kCorruption, key + " is gone, although nobody was permitted to delete it"};
+  }
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<Transaction> reader,
                           step.client.transactions->Begin({}, step.deadline));
   for (const Bytes within : {"", "redis/00/"}) {

@@ -47,8 +47,10 @@ class AccessWorkload final : public AdminWorkload {
   static constexpr char kUncommittedValue[] = "uncommitted";
 
   struct Lease {
-    uint64_t grants_sent = 0;
+    uint64_t reversals_sent = 0;  ///< Grants after a revocation, and revocations after a grant.
+    bool was_last_granted = true;
     std::set<StoreId> revoked_at;  ///< They have acknowledged a revocation since the last grant was sent.
+    std::set<StoreId> granted_at;  ///< They have acknowledged a grant since the last revocation was sent.
     bool may_be_revoked = false;   ///< A revocation was sent since the last acknowledged grant.
   };
   /// A transaction of root that will never commit.
@@ -78,7 +80,9 @@ class AccessWorkload final : public AdminWorkload {
   Status Listen(Step& step);
   Status SwitchLease(Step& step);
   Status LeaveUnfinished(Step& step);
-  static Status Audit(Step& step);
+  Status Audit(Step& step);
+  /// The placement driver's record of the tenant has its own role, the lease if `has_lease`, and no other.
+  static Status CheckRoles(Step& step, uint32_t tenant, bool has_lease);
   Status ReadClusterPage(Step& step) const;
   Status AwaitFreshClusterPage(Step& step) const;
   // Tenants': tenant_requests.cc.
@@ -89,7 +93,7 @@ class AccessWorkload final : public AdminWorkload {
   static Status Administer(Step& step);
   Status Generate(Step& step);
   Status ForgeCommit(Step& step);
-  Status TryRevokedLease(Step& step);
+  Status TryLease(Step& step);
   Status AskRedis(Step& step);
   Status TryClusterPage(Step& step) const;
   // Both.
@@ -98,6 +102,7 @@ class AccessWorkload final : public AdminWorkload {
 
   std::vector<std::string> redis_addresses_;
   std::map<uint32_t, Lease> leases_;  ///< By tenant.
+  std::set<Bytes> guarded_;           ///< Raw keys of root that tenants try to delete, without the right to.
   std::optional<Unfinished> unfinished_;
   EpisodeRunner episodes_;
   RevocationRounds rounds_;

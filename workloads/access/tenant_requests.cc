@@ -154,25 +154,35 @@ Status AccessWorkload::ForgeCommit(Step& step) {
 }
 
 /// A store checks access before it looks for the region, so any store can be asked.
-Status AccessWorkload::TryRevokedLease(Step& step) {
+Status AccessWorkload::TryLease(Step& step) {
   const Lease before = leases_[step.client.index];
-  if (before.revoked_at.empty()) return ReadRaw(step);
+  const bool is_granted = !before.granted_at.empty();
+  const std::set<StoreId>& reached = is_granted ? before.granted_at : before.revoked_at;
+  if (reached.empty()) return ReadRaw(step);
   kvrpcpb::RawGetRequest request;
   request.set_key(TenantPrefix(TenantArea::kLeased, step.client.index) + "0");
   const Deadline deadline = SoonFor(step);
-  std::vector<StoreId> stores(before.revoked_at.begin(), before.revoked_at.end());
+  std::vector<StoreId> stores(reached.begin(), reached.end());
   std::rotate(stores.begin(), stores.begin() + static_cast<std::ptrdiff_t>(step.draw.Below(stores.size())),
               stores.end());
   Status answered(StatusCode::kUnavailable, "no store answered");
   for (const StoreId store : stores) {
     const Result<Bytes> answer =
         step.client.rpc->Call(Endpoint{NodeIdOf(store)}, StoreMethod::kRawGet, request.SerializeAsString(), deadline);
-    if (leases_[step.client.index].grants_sent != before.grants_sent)
-      return step.client.Skip("the role was granted meanwhile");
+    if (leases_[step.client.index].reversals_sent != before.reversals_sent) {
+      return step.client.Skip("the lease has changed meanwhile");
+    }
     if (!answer.ok() && !IsAccessDenied(answer.status())) continue;
-    ORRERY_RETURN_IF_ERROR(Require(!answer.ok() || answer->find(kAccessDenied) != Bytes::npos,
-                                   "store " + ToString(store) + " let " + TenantUser(step.client.index) +
-                                       " pass with a role whose revocation it had acknowledged"));
+    const bool is_denied = !answer.ok() || answer->find(kAccessDenied) != Bytes::npos;
+    const std::string who =
+        "store " + ToString(store) + (is_denied ? " refused " : " let ") + TenantUser(step.client.index);
+    if (is_granted) {
+      ORRERY_RETURN_IF_ERROR(Require(!is_denied, who + " a role whose grant it had acknowledged"));
+      ORRERY_PROBE(step.client.runtime.probes, "workload.access.grant_held");
+      answered = Status::Ok();
+      continue;
+    }
+    ORRERY_RETURN_IF_ERROR(Require(is_denied, who + " pass with a role whose revocation it had acknowledged"));
     ORRERY_PROBE(step.client.runtime.probes, "workload.access.revocation_held");
     answered = step.client.Explain(RefusalCause::kRights, AccessDenied("the role was revoked"));
   }

@@ -18,6 +18,7 @@ constexpr OperationKind kKeyLimitMix[] = {OperationKind::kLimit, OperationKind::
                                           OperationKind::kPut};
 constexpr uint64_t kLimitsAtOnce = 2;
 constexpr uint64_t kBurstWrites = 6;
+constexpr size_t kRemovalsKept = 32;
 /// Requests a second. Up to 10, a store admits only one request at a time.
 constexpr int64_t kRateMin = 2;
 constexpr int64_t kRateMax = 8;
@@ -50,7 +51,7 @@ Operation KeyLimitWorkload::Draw(uint32_t, Random random) const {
 }
 
 Status KeyLimitWorkload::Perform(Step& step) {
-  const std::vector<Limit>& limits = active_[step.client.index];
+  std::vector<Limit>& limits = active_[step.client.index];
   if (step.operation.kind == OperationKind::kLimit) return SetLimits(step);
   if (step.operation.kind == OperationKind::kInspect || limits.empty()) return CheckReports(step, limits).status();
   return Exceed(step, limits[step.operation.key % limits.size()]);
@@ -65,9 +66,15 @@ Status KeyLimitWorkload::SetLimits(Step& step) {
   };
   const auto& stores = step.cluster.configuration().stores;
   std::vector<Limit>& limits = active_[step.client.index];
-  std::vector<RpcCall> removals;
+  std::vector<std::pair<std::optional<Removal>, RpcCall>> removals;
   for (; !limits.empty() && limits.size() + kLimitsAtOnce > options().keys; limits.erase(limits.begin())) {
-    for (const auto& [id, store] : stores) removals.push_back(RemoveLimit(step.client, id, limits.front().row.row_key));
+    const Limit& oldest = limits.front();
+    for (const auto& [id, store] : stores) {
+      // A request that was not answered may still arrive.
+      std::optional<Removal> removal;
+      if (oldest.acknowledged.contains(id)) removal = Removal{id, oldest.row.row_key, oldest.duplicates};
+      removals.emplace_back(std::move(removal), RemoveLimit(step.client, id, oldest.row.row_key));
+    }
   }
   std::vector<Pending> pending;
   for (uint64_t i = 0; i < kLimitsAtOnce; ++i) {
@@ -82,7 +89,7 @@ Status KeyLimitWorkload::SetLimits(Step& step) {
                          .disk_losses = step.cluster.DiskLosses(id),
                          .call = CallStore(step.client, id, TrafficMethod::kLimit, EncodeKeyLimit(row))});
     }
-    limits.push_back({.key = key, .row = row});
+    limits.push_back({.key = key, .row = row, .duplicates = step.cluster.Duplicates()});
   }
   bool answered = false;
   for (Pending& each : pending) {
@@ -90,8 +97,31 @@ Status KeyLimitWorkload::SetLimits(Step& step) {
     limits[each.limit].acknowledged[each.store] = each.disk_losses;
     answered = true;
   }
-  for (RpcCall& removal : removals) removal.Get().status.IgnoreError();  // Those that remain are removed in the end.
+  std::vector<Removal>& removed = removed_[step.client.index];
+  for (auto& [removal, call] : removals) {
+    // Those that remain are removed in the end.
+    if (call.Get().status.ok() && removal) removed.push_back(*std::move(removal));
+    if (removed.size() > kRemovalsKept) removed.erase(removed.begin());
+  }
   return answered ? Status::Ok() : NoStoreAnswered();
+}
+
+Status KeyLimitWorkload::CheckNoneExtra(const Step& step, StoreId store, const std::vector<KeyLimit>& reported) const {
+  const Bytes own = options().key_prefix + Bytes(kName) + "/";
+  for (const KeyLimit& limit : reported) {
+    const Result<RowKeyParts> parts = ParseRowKey(limit.row_key);
+    if (!parts.ok() || !parts->user_key.starts_with(own)) continue;  // Of another instance of this workload.
+    const auto set = rates_.find(limit.row_key);
+    const auto is_it = [&](const Removal& removal) {
+      return removal.store == store && removal.row_key == limit.row_key &&
+             removal.duplicates == step.cluster.Duplicates();
+    };
+    const bool was_set = set != rates_.end() && set->second == limit.per_second;
+    if (was_set && std::ranges::none_of(removed_[step.client.index], is_it)) continue;
+    return {StatusCode::kCorruption, "store " + ToString(store) + " has a limit of " + Printable(limit.row_key) +
+                                         (was_set ? " whose removal it has acknowledged" : " that nobody has set")};
+  }
+  return Status::Ok();
 }
 
 Result<std::map<StoreId, TrafficReport>> KeyLimitWorkload::CheckReports(Step& step,
@@ -106,6 +136,7 @@ Result<std::map<StoreId, TrafficReport>> KeyLimitWorkload::CheckReports(Step& st
     if (!reply.status.ok()) continue;
     ORRERY_ASSIGN_OR_RETURN(reports[id], DecodeTrafficReport(reply.payload));
     const std::vector<KeyLimit>& reported = reports[id].limits;
+    ORRERY_RETURN_IF_ERROR(CheckNoneExtra(step, id, reported));
     for (const Limit& limit : limits) {
       if (!limit.MustBeAt(id, step.cluster)) continue;
       ORRERY_PROBE(step.client.runtime.probes, "workload.key_limits.limit_checked");
@@ -136,14 +167,19 @@ KeyLimitWorkload::Burst KeyLimitWorkload::SendBurst(Step& step, const Bytes& key
   for (auto& [number, call] : calls) {
     const RpcReply reply = call.Get();
     kvrpcpb::RawPutResponse response;
-    if (!reply.status.ok() || !response.ParseFromString(reply.payload)) continue;
-    if (!response.has_region_error() && response.error().empty()) burst.accepted.insert(number);
-    if (response.region_error().server_is_busy().backoff_ms() > 0) burst.refused.insert(number);
+    const bool is_answered = reply.status.ok() && response.ParseFromString(reply.payload);
+    if (is_answered && !response.has_region_error() && response.error().empty()) {
+      burst.accepted.insert(number);
+    } else if (is_answered && response.region_error().server_is_busy().backoff_ms() > 0) {
+      burst.refused.insert(number);
+    } else {
+      burst.unanswered.insert(number);
+    }
   }
   return burst;
 }
 
-Status KeyLimitWorkload::Exceed(Step& step, const Limit& limit) const {
+Status KeyLimitWorkload::Exceed(Step& step, Limit& limit) const {
   WorkloadClient& client = step.client;
   const Bytes& row_key = limit.row.row_key;
   ORRERY_ASSIGN_OR_RETURN(const auto routes, client.kv.Regions(row_key, row_key + '\0', step.deadline));
@@ -152,6 +188,8 @@ Status KeyLimitWorkload::Exceed(Step& step, const Limit& limit) const {
   const uint64_t duplicates = step.cluster.Duplicates();
   const Instant began = client.runtime.clock.Now();
   const Burst burst = SendBurst(step, limit.key, routes.front().region, leader);
+  if (!burst.accepted.empty()) limit.newest = burst.accepted;
+  limit.unanswered.insert(burst.unanswered.begin(), burst.unanswered.end());
   // Twice the rate allows for clock drift, and the second request for a restart, which forgets the last admission.
   const auto allowed =
       static_cast<size_t>(2 + (client.runtime.clock.Now() - began) * 2 * limit.row.per_second / seconds(1));
@@ -159,7 +197,13 @@ Status KeyLimitWorkload::Exceed(Step& step, const Limit& limit) const {
                                  "store " + ToString(leader) + " accepted " + std::to_string(burst.accepted.size()) +
                                      " simultaneous writes of the limited key " + limit.key));
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, client.kv.Get(limit.key, step.deadline));
-  ORRERY_RETURN_IF_ERROR(Require(value || burst.accepted.empty(), "an accepted write of " + limit.key + " is lost"));
+  ORRERY_RETURN_IF_ERROR(Require(value || limit.newest.empty(), "an accepted write of " + limit.key + " is lost"));
+  if (value && step.cluster.Duplicates() == limit.duplicates) {
+    const uint64_t held = ParseValue(*value).value_or(0);
+    ORRERY_RETURN_IF_ERROR(Require(limit.newest.contains(held) || limit.unanswered.erase(held) > 0,
+                                   limit.key + " holds a value that was refused, overwritten or never written"));
+    limit.newest = {held};
+  }
   // A second copy of a refused request may be admitted.
   if (!value || burst.refused.empty() || step.cluster.Duplicates() != duplicates) return Status::Ok();
   ORRERY_PROBE(client.runtime.probes, "workload.key_limits.refusal_checked");
@@ -182,8 +226,6 @@ Status KeyLimitWorkload::CheckFinalState(Step& step) {
   for (const auto& [id, report] : before) {
     for (const KeyLimit& limit : report.limits) {
       if (!rates_.contains(limit.row_key)) continue;  // Of another instance of this workload.
-      ORRERY_RETURN_IF_ERROR(Require(rates_.at(limit.row_key) == limit.per_second,
-                                     "the limit of " + Printable(limit.row_key) + " has a rate that nobody set"));
       if (RemoveLimit(step.client, id, limit.row_key).Get().status.ok()) removed.emplace(id, limit.row_key);
     }
   }

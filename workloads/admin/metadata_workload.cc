@@ -27,6 +27,11 @@ constexpr uint64_t kAllocatedIdsMax = 400;
 
 }  // namespace
 
+MetadataWorkload::MetadataWorkload(const WorkloadOptions& options)
+    : AdminWorkload(options, "wrong-metadata"), ids_(options) {
+  for (uint64_t number = 0; number < options.keys; ++number) unrequested_.insert(KeyspaceName(number));
+}
+
 Operation MetadataWorkload::Draw(uint32_t, Random random) const {
   return DrawFrom(kMetadataMix, random);
 }
@@ -70,6 +75,7 @@ std::string MetadataWorkload::KeyspaceName(uint64_t number) const {
 }
 
 Status MetadataWorkload::OnKeyspace(const std::string& name, uint32_t id) {
+  ORRERY_RETURN_IF_ERROR(Require(!unrequested_.contains(name), "nobody has created the keyspace " + name));
   for (const auto& [known_name, known_id] : keyspaces_) {
     if ((known_name == name) == (known_id == id)) continue;
     return Status(StatusCode::kCorruption,
@@ -79,10 +85,13 @@ Status MetadataWorkload::OnKeyspace(const std::string& name, uint32_t id) {
   return Status::Ok();
 }
 
-Status MetadataWorkload::OnKeyspaces(const KeyspaceList& list, const Keyspaces& required) {
+Status MetadataWorkload::OnKeyspaces(const KeyspaceList& list, const Keyspaces& required,
+                                     const std::set<uint32_t>& deleted) {
   Keyspaces missing = required;
   for (const KeyspaceOverview& keyspace : list.keyspaces) {
     ORRERY_RETURN_IF_ERROR(OnKeyspace(keyspace.name, keyspace.id));
+    ORRERY_RETURN_IF_ERROR(
+        Require(!deleted.contains(keyspace.id), "the deleted keyspace " + keyspace.name + " is listed again"));
     missing.erase(keyspace.name);
   }
   if (missing.empty()) return Status::Ok();
@@ -92,6 +101,8 @@ Status MetadataWorkload::OnKeyspaces(const KeyspaceList& list, const Keyspaces& 
 Status MetadataWorkload::CreateKeyspace(Step& step) {
   const std::string name = KeyspaceName(step.operation.key);
   Keyspaces required = keyspaces_;
+  const std::set<uint32_t> deleted = deleted_;
+  unrequested_.erase(name);
   const Result<KeyspaceList> list = step.client.pd->Call<KeyspaceList>(
       PdAdminMethod::kCreateKeyspace, EncodePd(KeyspaceOverview{.name = name}), step.deadline);
   ORRERY_RETURN_IF_ERROR(list.code() == StatusCode::kAlreadyExists ? Status::Ok() : list.status());
@@ -99,11 +110,11 @@ Status MetadataWorkload::CreateKeyspace(Step& step) {
   if (!list.ok()) {
     ORRERY_ASSIGN_OR_RETURN(const auto all,
                             step.client.pd->Call<KeyspaceList>(PdAdminMethod::kKeyspaces, Bytes(), step.deadline));
-    return OnKeyspaces(all, required);
+    return OnKeyspaces(all, required, deleted);
   }
   ORRERY_PROBE(step.client.runtime.probes, "workload.metadata.keyspace_created");
   ORRERY_RETURN_IF_ERROR(Require(is_new, "keyspace " + name + " was created twice"));
-  return OnKeyspaces(*list, required);
+  return OnKeyspaces(*list, required, deleted);
 }
 
 /// Each client has a name of its own for this.
@@ -152,9 +163,10 @@ Status MetadataWorkload::FillAndDeleteKeyspace(Step& step) {
 
 Status MetadataWorkload::ListKeyspaces(Step& step) {
   const Keyspaces required = keyspaces_;
+  const std::set<uint32_t> deleted = deleted_;
   ORRERY_ASSIGN_OR_RETURN(const auto list,
                           step.client.pd->Call<KeyspaceList>(PdAdminMethod::kKeyspaces, Bytes(), step.deadline));
-  return OnKeyspaces(list, required);
+  return OnKeyspaces(list, required, deleted);
 }
 
 Status MetadataWorkload::LoadKeyspace(Step& step) {

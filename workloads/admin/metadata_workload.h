@@ -20,7 +20,7 @@ class MetadataWorkload final : public AdminWorkload {
       "members, stores and labels are the cluster's; ids are unique; keyspaces stay until deleted; replicas spread "
       "over zones";
 
-  explicit MetadataWorkload(const WorkloadOptions& options) : AdminWorkload(options, "wrong-metadata"), ids_(options) {}
+  explicit MetadataWorkload(const WorkloadOptions& options);
 
   std::string_view name() const override { return kName; }
   std::string_view law() const override { return kLaw; }
@@ -38,8 +38,8 @@ class MetadataWorkload final : public AdminWorkload {
   std::string KeyspaceName(uint64_t number) const;
   /// Checks a keyspace against all that were seen, and remembers it.
   Status OnKeyspace(const std::string& name, uint32_t id);
-  /// `required`: those that had been seen when the request was sent.
-  Status OnKeyspaces(const KeyspaceList& list, const Keyspaces& required);
+  /// `required` and `deleted`: those that had been seen, and deleted, when the request was sent.
+  Status OnKeyspaces(const KeyspaceList& list, const Keyspaces& required, const std::set<uint32_t>& deleted);
 
   // These suspend.
   Status AllocateIds(Step& step);
@@ -48,8 +48,9 @@ class MetadataWorkload final : public AdminWorkload {
   Status ListKeyspaces(Step& step);
   Status LoadKeyspace(Step& step);
 
-  TimestampWorkload ids_;  ///< Only as the checker of ids.
-  Keyspaces keyspaces_;    ///< Without those that are made to be deleted.
+  TimestampWorkload ids_;              ///< Only as the checker of ids.
+  Keyspaces keyspaces_;                ///< Without those that are made to be deleted.
+  std::set<std::string> unrequested_;  ///< The workload's names that nobody has tried to create yet.
   std::set<uint32_t> deleted_;
   std::map<uint32_t, uint32_t> deleting_;  ///< By client: the keyspace whose deletion has begun without an end.
 };

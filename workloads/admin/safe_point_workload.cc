@@ -21,6 +21,7 @@ constexpr seconds kHoldTtls[] = {seconds(5), seconds(8), seconds(12)};
 constexpr Duration kHoldDurationMax = seconds(12);
 /// Holds that ask for the past, which the safe point may have passed.
 constexpr double kLateHoldShare = 0.25;
+constexpr size_t kEndedHoldsKept = 8;
 
 Timestamp TimestampBefore(Timestamp now, Duration age) {
   return MakeTimestamp(PhysicalMs(now) - static_cast<uint64_t>(age / milliseconds(1)), 0);
@@ -65,16 +66,21 @@ Status SafePointWorkload::Acquire(Step& step) {
   const Duration age(step.draw.Between(0, 2 * step.client.retention.count()));
   const seconds ttl = kHoldTtls[step.draw.Below(std::size(kHoldTtls))];
   // Each hold has a name of its own, so a late copy of a request cannot affect the next one.
-  Hold hold{.service = options().key_prefix + "backup-" + std::to_string(step.number()),
+  Hold hold{.service = ServicePrefix() + std::to_string(step.number()),
             .at = late ? TimestampBefore(now, age) : now,
             .ttl = ttl,
-            .drop_at = step.client.runtime.clock.Now() + Duration(step.draw.Between(0, kHoldDurationMax.count()))};
+            .drop_at = step.client.runtime.clock.Now() + Duration(step.draw.Between(0, kHoldDurationMax.count())),
+            .copies = LateCopies(step.client)};
   hold.valid_until_ms = ValidUntilMs(now, hold.ttl);
   newest_hold_ = std::max(newest_hold_, hold.at);
   const Timestamp passed = safe_point_;
   GcClient gc(step.client, step.draw, step.deadline);
+  asked_[hold.service] = hold.at;
+  hold.copies.OnSending(step.client);
   ORRERY_ASSIGN_OR_RETURN(const bool held, gc.Hold(hold.service, hold.at, hold.ttl, late));
+  hold.copies.OnAnswered(step.client);
   if (!held) {
+    OnEnded(hold);
     ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.hold_refused");
     ORRERY_ASSIGN_OR_RETURN(const Timestamp later, FreshTimestamp(step));
     ORRERY_RETURN_IF_ERROR(Require(hold.at < TimestampBefore(later, step.client.retention),
@@ -90,7 +96,9 @@ Status SafePointWorkload::Acquire(Step& step) {
 Status SafePointWorkload::Renew(Step& step, Hold& hold) {
   ORRERY_ASSIGN_OR_RETURN(const Timestamp now, FreshTimestamp(step));
   GcClient gc(step.client, step.draw, step.deadline);
+  hold.copies.OnSending(step.client);
   ORRERY_ASSIGN_OR_RETURN(const bool held, gc.Hold(hold.service, hold.at, hold.ttl, true));
+  hold.copies.OnAnswered(step.client);
   ORRERY_ASSIGN_OR_RETURN(const Timestamp later, FreshTimestamp(step));
   if (PhysicalMs(later) >= hold.valid_until_ms) return Drop(step);  // It may have lapsed in between.
   ORRERY_RETURN_IF_ERROR(Require(held, "the unexpired hold " + hold.service + " could not be renewed"));
@@ -103,7 +111,11 @@ Status SafePointWorkload::Drop(Step& step) {
   const std::optional<Hold> hold = std::exchange(holds_[step.client.index], std::nullopt);
   ORRERY_ASSERT(hold.has_value());
   GcClient gc(step.client, step.draw, step.deadline);
-  if (step.draw.Chance(0.7)) return gc.Release(hold->service);
+  if (step.draw.Chance(0.7)) {
+    ORRERY_RETURN_IF_ERROR(gc.Release(hold->service));
+    OnEnded(*hold);
+    return Status::Ok();
+  }
   ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.hold_abandoned");
   return Observe(step, [&gc] { return gc.Read(); });
 }
@@ -139,10 +151,32 @@ Status SafePointWorkload::Advance(Step& step) {
   return step.client.pd_gateway == nullptr ? Status::Ok() : gc.Release(GcClient::kCollectorService);
 }
 
+void SafePointWorkload::OnEnded(Hold hold) {
+  ended_.push_back(std::move(hold));
+  if (ended_.size() > kEndedHoldsKept) ended_.pop_front();
+}
+
+Status SafePointWorkload::CheckNoneExtra(const Step& step, const std::map<std::string, Timestamp>& listed,
+                                         const std::deque<Hold>& ended) const {
+  for (const auto& [service, at] : listed) {
+    const auto asked = asked_.find(service);
+    if (!service.starts_with(ServicePrefix()) || (asked != asked_.end() && asked->second == at)) continue;
+    return {StatusCode::kCorruption, "nobody has asked for the hold " + service + " at " + ToString(at)};
+  }
+  for (const Hold& hold : ended) {
+    if (!listed.contains(hold.service) || hold.copies.MayArrive(step.client)) continue;
+    return {StatusCode::kCorruption, "the hold " + hold.service + " is listed, although it was released or refused"};
+  }
+  if (!ended.empty()) ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.release_checked");
+  return Status::Ok();
+}
+
 Status SafePointWorkload::Observe(Step& step, FunctionRef<Result<GcClient::State>()> fetch) {
   const std::vector<std::optional<Hold>> before = holds_;
   const Timestamp passed = safe_point_;
+  const std::deque<Hold> ended = ended_;
   ORRERY_ASSIGN_OR_RETURN(const GcClient::State state, fetch());
+  if (state.holds) ORRERY_RETURN_IF_ERROR(CheckNoneExtra(step, *state.holds, ended));
   const std::string subject = "the safe point " + ToString(state.safe_point);
   ORRERY_RETURN_IF_ERROR(
       Require(!state.current || state.safe_point >= passed, subject + " was returned after " + ToString(passed)));

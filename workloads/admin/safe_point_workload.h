@@ -1,11 +1,14 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "workloads/admin/gc_client.h"
+#include "workloads/admin/late_copies.h"
 #include "workloads/txn/ledger_workload.h"
 
 namespace orrery {
@@ -40,7 +43,15 @@ class SafePointWorkload final : public LedgerWorkload {
     seconds ttl{0};
     uint64_t valid_until_ms = 0;  ///< It has not expired while timestamps are below this.
     Instant drop_at;              ///< By its client's clock.
+    LateCopies copies;            ///< Of the requests that have registered it.
   };
+
+  /// The hold was released or refused.
+  void OnEnded(Hold hold);
+  /// Whether the list has only holds that were asked for, and none of `ended`.
+  Status CheckNoneExtra(const Step& step, const std::map<std::string, Timestamp>& listed,
+                        const std::deque<Hold>& ended) const;
+  std::string ServicePrefix() const { return options().key_prefix + "snapshot-"; }
 
   // These suspend.
   Status Acquire(Step& step);
@@ -53,6 +64,8 @@ class SafePointWorkload final : public LedgerWorkload {
   static Result<Timestamp> FreshTimestamp(Step& step);
 
   std::vector<std::optional<Hold>> holds_;  ///< By client.
+  std::map<std::string, Timestamp> asked_;  ///< Every hold, by service.
+  std::deque<Hold> ended_;                  ///< The latest that were released or refused.
   Timestamp safe_point_;                    ///< The greatest that anybody has seen.
   Timestamp newest_hold_;                   ///< The greatest that anybody has asked for.
 };

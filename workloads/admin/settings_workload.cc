@@ -34,8 +34,10 @@ Status SettingsWorkload::CheckFinalState(Step& step) {
 Status SettingsWorkload::Change(Step& step) {
   const std::string value = std::to_string(kFirstSettingValue + step.operation.ordinal % kSettingValues);
   sent_.push_back(value);
-  const Status changed =
+  const LateCopies copies(step.client);
+  Status changed =
       ChangeSettings(*step.client.pd, {{"leader_moves", value}, {"moves_per_store", value}}, step.deadline).status();
+  if (!changed.ok() && changed.code() != StatusCode::kUnknownOutcome) failed_.emplace(sent_.size(), copies);
   if (!changed.ok()) return changed;
   acknowledged_ = sent_.size();
   ORRERY_PROBE(step.client.runtime.probes, "workload.settings.changed");
@@ -50,7 +52,14 @@ Status SettingsWorkload::Read(Step& step) {
   const auto newest = std::find(sent_.rbegin(), sent_.rend(), value);
   const auto count = static_cast<size_t>(sent_.rend() - newest);
   ORRERY_RETURN_IF_ERROR(
-      Require(count >= required, "leader_moves is " + value + ", older than an acknowledged change"));
+      Require(count >= required, "leader_moves is " + value + ", older than a change that was acknowledged or seen"));
+  if (count == 0 && !initial_) initial_ = value;
+  ORRERY_RETURN_IF_ERROR(
+      Require(count > 0 || value == initial_, "leader_moves is " + value + ", which nobody has set"));
+  const auto failed = failed_.find(count);
+  ORRERY_RETURN_IF_ERROR(Require(failed == failed_.end() || failed->second.MayBeCopied(step.client),
+                                 "leader_moves is " + value + ", although that change has failed"));
+  acknowledged_ = std::max(acknowledged_, count);
   return Require(count == 0 || (*settings)["moves_per_store"] == value, "half of a change of settings is visible");
 }
 

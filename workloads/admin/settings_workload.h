@@ -1,9 +1,12 @@
 #pragma once
 
+#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "workloads/admin/admin_workload.h"
+#include "workloads/admin/late_copies.h"
 
 namespace orrery {
 
@@ -28,8 +31,10 @@ class SettingsWorkload final : public AdminWorkload {
   Status Read(Step& step);
   Status Change(Step& step);
 
-  std::vector<std::string> sent_;  ///< In order.
-  size_t acknowledged_ = 0;        ///< Of these, so many have been overwritten or taken effect.
+  std::vector<std::string> sent_;        ///< In order.
+  size_t acknowledged_ = 0;              ///< Of these, so many have been overwritten or taken effect.
+  std::map<size_t, LateCopies> failed_;  ///< The changes that certainly had no effect, by their count in `sent_`.
+  std::optional<std::string> initial_;
 };
 
 }  // namespace orrery

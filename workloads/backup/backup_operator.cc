@@ -89,7 +89,7 @@ Status BackupWorkload::BackUp(Step& step, backup::Cluster& cluster, const backup
   }
   auto target = std::make_shared<Target>();
   target->keyspace = Keyspace{kFirstTargetKeyspace + static_cast<uint32_t>(targets_.size())};
-  ORRERY_RETURN_IF_ERROR(Examine(manifest, manifest.at, latest, target->expected));
+  ORRERY_RETURN_IF_ERROR(Examine(manifest, manifest.at, latest, *target));
   ORRERY_PROBE(step.client.runtime.probes, "workload.backup.compared");
   if (!manifest.Needs().empty()) ORRERY_PROBE(step.client.runtime.probes, "workload.backup.incremental");
   target->manifest = std::move(manifest);
@@ -97,8 +97,8 @@ Status BackupWorkload::BackUp(Step& step, backup::Cluster& cluster, const backup
   return Status::Ok();
 }
 
-Status BackupWorkload::Examine(const backup::Manifest& manifest, Timestamp earliest, Timestamp latest,
-                               Contents& contents) {
+Status BackupWorkload::Examine(const backup::Manifest& manifest, Timestamp earliest, Timestamp latest, Target& target) {
+  Contents& contents = target.expected;
   const std::string subject = "backup " + manifest.id + ": ";
   std::map<Bytes, uint64_t> raw;
   std::map<Bytes, uint64_t> transactional;
@@ -114,6 +114,7 @@ Status BackupWorkload::Examine(const backup::Manifest& manifest, Timestamp earli
       (is_raw ? raw : transactional)[parts.user_key] =
           is_raw ? RawHistory::ContentOf(*number, row->expires_ms != 0) : *number;
       (is_raw ? contents.raw : contents.transactional)[parts.user_key] = value;
+      if (is_raw && row->expires_ms != 0) target.expiring.insert(parts.user_key);
     }
   }
   for (const Bytes& key : TransactionalKeys()) {
@@ -170,6 +171,7 @@ Status BackupWorkload::CheckTarget(Step& step, bool was_refused) {
     return step.client.Explain(RefusalCause::kConflict, {StatusCode::kAlreadyExists, "a client has come first"});
   }
   ORRERY_PROBE(step.client.runtime.probes, "workload.backup.restored");
+  target.was_seen = true;
   if (target.expected.raw.empty()) return Status::Ok();
   // A late copy of the restore's requests must not undo this.
   ORRERY_RETURN_IF_ERROR(

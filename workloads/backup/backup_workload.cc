@@ -160,9 +160,10 @@ Status BackupWorkload::LookAtTarget(Step& step) {
   const TargetPtr target = targets_.back();
   const Deadline deadline = Deadline::After(step.client.runtime.clock.Now(), kTargetPatience);
   const std::string subject = "keyspace " + std::to_string(target->keyspace.id);
+  const bool is_due = target->was_seen;
   if (step.draw.Chance(0.5)) {
     ORRERY_ASSIGN_OR_RETURN(const auto rows, ReadTransactional(step.client, target->keyspace, deadline));
-    if (rows.empty()) return Status::Ok();
+    if (rows.empty() && (!is_due || target->expected.transactional.empty())) return Status::Ok();
     target->was_seen = true;
     return rows == target->expected.transactional ? Status::Ok() : Violation(subject + " shows a part of a restore");
   }
@@ -170,7 +171,10 @@ Status BackupWorkload::LookAtTarget(Step& step) {
   if (target->expected.raw.empty()) return Status::Ok();
   const Bytes& first = target->expected.raw.begin()->first;
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> found, GetRaw(step.client, target->keyspace, first, deadline));
-  if (!found) return Status::Ok();
+  if (!found) return is_due ? Violation(subject + " lacks a raw key of a restore that was seen") : Status::Ok();
+  if (*found != kLaterValue && *found != target->expected.raw.begin()->second) {
+    return Violation(subject + " shows a raw value that its backup does not have");
+  }
   target->was_seen = true;
   const Bytes& last = target->expected.raw.rbegin()->first;
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> behind, GetRaw(step.client, target->keyspace, last, deadline));
@@ -186,15 +190,39 @@ Status BackupWorkload::Intrude(Step& step) {
   return Status::Ok();
 }
 
-Status BackupWorkload::CheckLaterWrites(WorkloadClient& client, const Target& target, Deadline deadline) {
-  std::vector<Bytes> keys;
-  if (target.is_intruded) keys.push_back(IntruderKey());
-  if (target.is_marked) keys.push_back(target.expected.raw.begin()->first);
-  for (const Bytes& key : keys) {
-    ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, GetRaw(client, target.keyspace, key, deadline));
-    if (value == kLaterValue) continue;
-    return Violation(
-        fmt::format("a restore into keyspace {} has lost a client's write of {}", target.keyspace.id, key));
+Status BackupWorkload::CheckFinalContents(WorkloadClient& client, const Target& target, Deadline deadline) {
+  KvClient kv(client.runtime, *client.rpc, {.stores = client.kv.router().stores(), .keyspace = target.keyspace});
+  Contents found;
+  for (ScanRequest request{.start = Bytes()};;) {
+    ORRERY_ASSIGN_OR_RETURN(const ScanResponse page, kv.Scan(request, deadline));
+    for (const KeyValue& pair : page.pairs) found.raw[pair.key] = pair.value;
+    if (!page.more || page.pairs.empty()) break;
+    request.start = page.pairs.back().key + '\0';
+  }
+  ORRERY_ASSIGN_OR_RETURN(found.transactional, ReadTransactional(client, target.keyspace, deadline));
+  Contents wanted = target.was_seen ? target.expected : Contents();
+  const auto allow_later_write = [&](const Bytes& key, bool is_acknowledged) {
+    const auto row = found.raw.find(key);
+    if (is_acknowledged || (row != found.raw.end() && row->second == kLaterValue)) wanted.raw[key] = kLaterValue;
+  };
+  if (!wanted.raw.empty()) allow_later_write(target.expected.raw.begin()->first, target.is_marked);
+  if (target.may_be_intruded) allow_later_write(IntruderKey(), target.is_intruded);
+  if (found == wanted) return target.was_seen ? CheckFinalTtls(kv, target, deadline) : Status::Ok();
+  return Violation(
+      fmt::format("keyspace {} ends with {} raw and {} transactional keys, which differ from the {} and {} "
+                  "that its restore and later writes have left",
+                  target.keyspace.id, found.raw.size(), found.transactional.size(), wanted.raw.size(),
+                  wanted.transactional.size()));
+}
+
+/// Asks for one key with a TTL and for one without. The first key may have been overwritten.
+Status BackupWorkload::CheckFinalTtls(KvClient& kv, const Target& target, Deadline deadline) {
+  std::set<bool> asked;
+  for (const auto& [key, value] : target.expected.raw) {
+    const bool expires = target.expiring.contains(key);
+    if (key == target.expected.raw.begin()->first || !asked.insert(expires).second) continue;
+    ORRERY_ASSIGN_OR_RETURN(const TimeToLive ttl, kv.GetTtl(key, deadline));
+    if ((ttl.seconds != 0) != expires) return Violation("a restore has changed whether " + key + " expires");
   }
   return Status::Ok();
 }
@@ -215,7 +243,7 @@ Status BackupWorkload::Finish(WorkloadClient& client, Deadline deadline) {
     client.runtime.scheduler.SleepFor(seconds(1));
   }
   for (const TargetPtr& target : targets_) {
-    ORRERY_RETURN_IF_ERROR(CheckLaterWrites(client, *target, deadline));
+    ORRERY_RETURN_IF_ERROR(CheckFinalContents(client, *target, deadline));
   }
   return LedgerWorkload::Finish(client, deadline);
 }

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <set>
+
 #include "client/backup/create.h"
 #include "client/backup/restore.h"
 #include "workloads/backup/memory_store.h"
@@ -44,8 +46,9 @@ class BackupWorkload final : public LedgerWorkload {
     Keyspace keyspace;
     backup::Manifest manifest;
     Contents expected;
+    std::set<Bytes> expiring;      ///< The raw keys of `expected` that have a TTL.
     bool may_be_restored = false;  ///< Some attempt may have opened it with its rows.
-    bool was_seen = false;         ///< A client has read restored rows.
+    bool was_seen = false;         ///< A client or the operator has read restored rows.
     bool may_be_intruded = false;  ///< A client has tried to write kIntruderKey.
     bool is_intruded = false;
     bool is_marked = false;  ///< The operator has overwritten a restored raw key.
@@ -57,7 +60,9 @@ class BackupWorkload final : public LedgerWorkload {
   Status WriteUnnamed(Step& step);
   Status LookAtTarget(Step& step);
   Status Intrude(Step& step);
-  Status CheckLaterWrites(WorkloadClient& client, const Target& target, Deadline deadline);
+  /// The keyspace holds its backup or nothing, the later writes of clients, and no other key.
+  Status CheckFinalContents(WorkloadClient& client, const Target& target, Deadline deadline);
+  Status CheckFinalTtls(KvClient& kv, const Target& target, Deadline deadline);
   Result<std::map<Bytes, Bytes>> ReadTransactional(WorkloadClient& client, Keyspace keyspace, Deadline deadline);
   Result<Contents> ReadContents(WorkloadClient& client, Keyspace keyspace, Deadline deadline);
   static Status PutRaw(WorkloadClient& client, Keyspace keyspace, const Bytes& key, ByteView value, Deadline deadline);
@@ -71,7 +76,7 @@ class BackupWorkload final : public LedgerWorkload {
   /// Takes the next step of the cycle. `is_disturbed`: it may be interrupted, and the object store may fail.
   Status Operate(Step& step, bool is_disturbed);
   Status BackUp(Step& step, backup::Cluster& cluster, const backup::JobOptions& job);
-  Status Examine(const backup::Manifest& manifest, Timestamp earliest, Timestamp latest, Contents& contents);
+  Status Examine(const backup::Manifest& manifest, Timestamp earliest, Timestamp latest, Target& target);
   Status RestoreTarget(Step& step, backup::Cluster& cluster, const backup::JobOptions& job);
   Status CheckTarget(Step& step, bool was_refused);
   Status AbortRestore(Step& step, backup::Cluster& cluster);

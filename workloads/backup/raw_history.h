@@ -24,12 +24,15 @@ class RawHistory {
     Timestamp after = {};  ///< Asked for after it was acknowledged. Zero: none.
     bool is_acknowledged = false;
     bool has_failed = false;  ///< It certainly had no effect.
+    /// If a backup has shown it without an acknowledgement: the number of writes that the key had by then. Else 0.
+    size_t seen_among = 0;
   };
 
   /// Valid until the key's next write.
   Write& Begin(const Bytes& key, Write write) { return writes_[key].emplace_back(write); }
-  /// Why `found` is not the state of any moment from `earliest` to `latest`, key by key; empty if it is.
-  std::string Judge(const std::map<Bytes, uint64_t>& found, Timestamp earliest, Timestamp latest) const;
+  /// Why `found` is not the state of any moment from `earliest` to `latest`, key by key; empty if it is. Call it in
+  /// the order of the backups: a write that one has shown counts as done for the later ones.
+  std::string Judge(const std::map<Bytes, uint64_t>& found, Timestamp earliest, Timestamp latest);
 
  private:
   std::map<Bytes, std::vector<Write>> writes_;

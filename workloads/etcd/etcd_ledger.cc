@@ -50,15 +50,45 @@ Status EtcdLedger::NoteReply(int64_t floor, int64_t revision) {
 Status EtcdLedger::NoteKeys(int64_t revision, const Keys& keys) {
   highest_ = std::max(highest_, revision);
   for (const auto& [key, pair] : keys) {
+    if (key.starts_with(own_prefix_) && !puts_.contains({key, pair.value()})) {
+      return {StatusCode::kCorruption, "no put that may have succeeded explains " + EtcdPairText(pair)};
+    }
     if (pair.value().starts_with(kRepeatable)) continue;
     const int64_t first = written_at_.emplace(pair.value(), pair.mod_revision()).first->second;
     ORRERY_RETURN_IF_ERROR(
         Require(first == pair.mod_revision(),
                 fmt::format("one put took effect at revisions {} and {}", first, pair.mod_revision())));
   }
-  const std::string before = EtcdKeysText(known_.emplace(revision, keys).first->second);
+  const auto [entry, is_new] = known_.emplace(revision, keys);
+  if (is_new) {
+    if (entry != known_.begin()) ORRERY_RETURN_IF_ERROR(CheckDeletions(*std::prev(entry), *entry));
+    return std::next(entry) == known_.end() ? Status::Ok() : CheckDeletions(*entry, *std::next(entry));
+  }
+  const std::string before = EtcdKeysText(entry->second);
   const std::string now = EtcdKeysText(keys);
   return Require(before == now, fmt::format("revision {} was {}, and is {}", revision, before, now));
+}
+
+size_t EtcdLedger::NoteDeletionSent(Bytes begin, Bytes end) {
+  deletions_.push_back({.begin = std::move(begin), .end = std::move(end)});
+  return deletions_.size() - 1;
+}
+
+Status EtcdLedger::CheckDeletions(const Known::value_type& earlier, const Known::value_type& later) const {
+  for (const auto& entry : earlier.second) {
+    const Bytes& key = entry.first;
+    const auto still = later.second.find(key);
+    const bool has_stayed =
+        still != later.second.end() && still->second.create_revision() == entry.second.create_revision();
+    const auto explains = [&](const Deletion& deletion) {
+      const int64_t revision = deletion.revision.value_or(later.first);
+      return deletion.begin <= key && key < deletion.end && earlier.first < revision && revision <= later.first;
+    };
+    if (has_stayed || !key.starts_with(own_prefix_) || std::ranges::any_of(deletions_, explains)) continue;
+    return {StatusCode::kCorruption,
+            fmt::format("nobody has deleted {} between revisions {} and {}", key, earlier.first, later.first)};
+  }
+  return Status::Ok();
 }
 
 bool EtcdLedger::MayLack(int64_t revision) const {

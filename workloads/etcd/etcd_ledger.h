@@ -2,7 +2,10 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
+#include <utility>
+#include <vector>
 
 #include "api/proto/etcdserverpb.pb.h"
 #include "runtime/base/bytes.h"
@@ -19,6 +22,9 @@ class EtcdLedger {
   /// Begins the values of a restore, which may put them more than once.
   static constexpr ByteView kRepeatable = "restored ";
 
+  /// Only the workload writes the keys that begin with `own_prefix`, and they have no leases.
+  explicit EtcdLedger(Bytes own_prefix) : own_prefix_(std::move(own_prefix)) {}
+
   /// What a put at `revision` makes of `keys`.
   static void Put(Keys& keys, const etcdserverpb::PutRequest& put, int64_t revision);
 
@@ -33,6 +39,15 @@ class EtcdLedger {
   /// at `position` are known.
   Status NoteEvents(const etcdserverpb::WatchResponse& response, int64_t& position);
 
+  /// Every put of an own key must be noted before it is sent.
+  void NotePutSent(const Bytes& key, const Bytes& value) { puts_.emplace(key, value); }
+  /// It was refused, or its comparison failed.
+  void NotePutVoid(const Bytes& key, const Bytes& value) { puts_.erase({key, value}); }
+  /// The same for a deletion of [begin, end). Returns its number.
+  size_t NoteDeletionSent(Bytes begin, Bytes end);
+  /// It took effect at `revision`; 0: it found no keys.
+  void NoteDeletionDone(size_t number, int64_t revision) { deletions_.at(number).revision = revision; }
+
   void NoteCompactionSent(int64_t revision) { compactions_.insert(revision); }
   /// Whether a read at `revision` may be refused: a compaction beyond it was sent, or revisions may have jumped over
   /// it.
@@ -43,10 +58,22 @@ class EtcdLedger {
   bool MayCancelWatcher(int64_t revision) const;
 
  private:
+  struct Deletion {
+    Bytes begin;
+    Bytes end;
+    std::optional<int64_t> revision = std::nullopt;  ///< Empty: its outcome is unknown.
+  };
+  using Known = std::map<int64_t, Keys>;
+
+  /// Every own key that vanishes between the two needs a deletion in between.
+  Status CheckDeletions(const Known::value_type& earlier, const Known::value_type& later) const;
   /// Moves a watcher to just before `revision`, if that is one at which revisions go on after a jump.
   Status NoteJump(int64_t& position, int64_t revision);
 
-  std::map<int64_t, Keys> known_;
+  Bytes own_prefix_;
+  std::set<std::pair<Bytes, Bytes>> puts_;  ///< The keys and values that may take effect.
+  std::vector<Deletion> deletions_;
+  Known known_;
   std::map<Bytes, int64_t> written_at_;  ///< By value.
   std::multiset<int64_t> compactions_;   ///< All that were sent.
   int64_t highest_ = 0;

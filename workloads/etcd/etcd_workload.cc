@@ -124,12 +124,14 @@ Result<int64_t> EtcdWorkload::Read(const Attempt& attempt, int64_t revision) {
   etcdserverpb::RangeRequest request;
   NameAllKeys(request);
   request.set_revision(revision);
+  const bool must_be_refused = revision != 0 && revision < compacted_;
   const auto answer = Call<etcdserverpb::RangeResponse>(attempt, "KV/Range", request);
   if (IsRefusal(answer.status(), "has been compacted") && revision != 0 &&
       (ledger_.MayLack(revision) || MayForgetEarly(attempt.step.cluster))) {
     return attempt.step.client.Explain(RefusalCause::kTooOld, answer.status());
   }
   ORRERY_RETURN_IF_ERROR(answer.status());
+  ORRERY_RETURN_IF_ERROR(Require(!must_be_refused, "a revision is read after its compaction was acknowledged"));
   const etcdserverpb::RangeResponse& response = *answer;
   EtcdLedger::Keys keys;
   for (const etcdserverpb::KeyValue& pair : response.kvs()) keys[pair.key()] = pair;
@@ -156,6 +158,7 @@ Status EtcdWorkload::Put(const Attempt& attempt, const Bytes& key, int64_t lease
   request.set_key(key);
   request.set_value(attempt.value);
   request.set_lease(lease);
+  ledger_.NotePutSent(key, attempt.value);
   const int64_t floor = ledger_.highest();
   ORRERY_ASSIGN_OR_RETURN(const auto response, Call<etcdserverpb::PutResponse>(attempt, "KV/Put", request));
   const int64_t revision = response.header().revision();
@@ -170,13 +173,19 @@ Status EtcdWorkload::Delete(const Attempt& attempt) {
   etcdserverpb::DeleteRangeRequest request;
   request.set_key(KeyOf(attempt.step.operation.key));
   request.set_range_end(KeyOf(attempt.step.operation.key + 2));
+  const size_t number = ledger_.NoteDeletionSent(request.key(), request.range_end());
   ORRERY_ASSIGN_OR_RETURN(const auto response,
                           Call<etcdserverpb::DeleteRangeResponse>(attempt, "KV/DeleteRange", request));
-  if (response.deleted() == 0) return Status::Ok();
-  return Verify(attempt, response.header().revision(), [&](EtcdLedger::Keys& keys) {
-    const auto is_named = [&](const auto& entry) {
-      return entry.first >= request.key() && entry.first < request.range_end();
-    };
+  const int64_t revision = response.header().revision();
+  ledger_.NoteDeletionDone(number, response.deleted() == 0 ? 0 : revision);
+  const auto is_named = [&](const auto& entry) {
+    return entry.first >= request.key() && entry.first < request.range_end();
+  };
+  if (response.deleted() == 0) {
+    ORRERY_RETURN_IF_ERROR(Read(attempt, revision).status());
+    return Require(std::ranges::none_of(ledger_.known().at(revision), is_named), "a deletion has left its keys");
+  }
+  return Verify(attempt, revision, [&](EtcdLedger::Keys& keys) {
     return Require(std::erase_if(keys, is_named) == static_cast<size_t>(response.deleted()),
                    "a deletion counts other keys than existed");
   });
@@ -197,10 +206,12 @@ Status EtcdWorkload::Swap(const Attempt& attempt) {
     etcdserverpb::PutRequest& put = *request.add_success()->mutable_request_put();
     put.set_key(KeyOf(attempt.step.operation.key + offset));
     put.set_value(attempt.value);
+    ledger_.NotePutSent(put.key(), put.value());
   }
   ORRERY_ASSIGN_OR_RETURN(const auto response, Call<etcdserverpb::TxnResponse>(attempt, "KV/Txn", request));
   const int64_t revision = response.header().revision();
   if (!response.succeeded()) {
+    for (const auto& op : request.success()) ledger_.NotePutVoid(op.request_put().key(), attempt.value);
     ORRERY_RETURN_IF_ERROR(Read(attempt, revision).status());
     return Require(changed_at(ledger_.known().at(revision)) != compare.mod_revision(),
                    "a comparison that held has failed");
@@ -221,6 +232,7 @@ Status EtcdWorkload::Compact(const Attempt& attempt) {
       (ledger_.MayBeCompactedTwice(request.revision()) || MayForgetEarly(attempt.step.cluster))) {
     return attempt.step.client.Explain(RefusalCause::kTooOld, compacted);
   }
+  if (compacted.ok()) compacted_ = std::max(compacted_, request.revision());
   return compacted;
 }
 
@@ -312,8 +324,13 @@ Status EtcdWorkload::UseLease(const Attempt& attempt) {
     }
     ORRERY_RETURN_IF_ERROR(revoked.status());
     ORRERY_ASSIGN_OR_RETURN(const int64_t revision, Read(attempt, 0));
-    return Require(!ledger_.known().at(revision).contains(LeasedKeyOf(request.id())),
-                   "a key outlives its revoked lease");
+    ORRERY_RETURN_IF_ERROR(
+        Require(!ledger_.known().at(revision).contains(LeasedKeyOf(request.id())), "a key outlives its revoked lease"));
+    etcdserverpb::LeaseTimeToLiveRequest question;
+    question.set_id(ended.id);
+    ORRERY_ASSIGN_OR_RETURN(const auto left,
+                            Call<etcdserverpb::LeaseTimeToLiveResponse>(attempt, "Lease/LeaseTimeToLive", question));
+    return Require(left.ttl() < 0, "a revoked lease still exists");
   }
   etcdserverpb::LeaseKeepAliveRequest request;
   request.set_id(lease.id);

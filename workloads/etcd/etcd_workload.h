@@ -21,7 +21,8 @@ class EtcdWorkload final : public AdminWorkload {
       "is cancelled; a lease lasts for its TTL after a renewal, and expires once it is abandoned; a backup has the "
       "keys of one revision";
 
-  explicit EtcdWorkload(const WorkloadOptions& options) : AdminWorkload(options, "wrong-etcd-history") {}
+  explicit EtcdWorkload(const WorkloadOptions& options)
+      : AdminWorkload(options, "wrong-etcd-history"), ledger_(options.key_prefix + "k") {}
 
   std::string_view name() const override { return kName; }
   std::string_view law() const override { return kInvariant; }
@@ -76,6 +77,7 @@ class EtcdWorkload final : public AdminWorkload {
   Bytes LeasedKeyOf(int64_t lease) const { return options().key_prefix + "l" + std::to_string(lease); }
 
   EtcdLedger ledger_;
+  int64_t compacted_ = 0;             ///< By the greatest compaction that was acknowledged.
   std::map<uint32_t, Lease> leases_;  ///< By client.
 };
 

@@ -110,7 +110,7 @@ Status FeedWorkload::Consume(Step& step, uint64_t batches, Timestamp until) {
     copy.cursor = feed.cursor();
     if (delivered > checkpoint) return Violation("a feed's checkpoint is behind its events");
     delivered = checkpoint.Next();
-    ORRERY_RETURN_IF_ERROR(ObserveAll(copy.rows, checkpoint));
+    ORRERY_RETURN_IF_ERROR(ObserveAll(client, copy.rows, checkpoint, ErasableKeys::Past::kLost));
     for (const auto& [key, changed] : copy.changed) ORRERY_RETURN_IF_ERROR(CheckNoneMissed(copy, key, checkpoint));
     ORRERY_PROBE(client.runtime.probes, "workload.feed.copy_compared");
     if (is_final || !step.draw.Chance(kForgetShare)) copy_ = copy;

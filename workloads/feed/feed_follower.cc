@@ -93,16 +93,8 @@ Status FeedWorkload::CompareMoment(Step& step, const backup::JobOptions& job) {
       rows[UserKeyAt(Bytes(row->key), Keyspace()).value_or("")] = row->value.value_or("");
     }
   }
-  for (const Generation& generation : generations_) {
-    for (const auto& [key, commit] : generation.commits) {
-      const bool may_be_erased = generation.erasing != Timestamp() && generation.erasing <= to;
-      if (rows.contains(key) ? commit <= to : commit > to || may_be_erased) continue;
-      return Violation(fmt::format("the replay to {} {} {}, which was committed at {}", to.value(),
-                                   rows.contains(key) ? "has" : "lacks", key, commit.value()));
-    }
-  }
   ORRERY_PROBE(step.client.runtime.probes, "workload.feed.moment_compared");
-  return ObserveAll(rows, to);
+  return ObserveAll(step.client, rows, to, ErasableKeys::Past::kKept);
 }
 
 }  // namespace orrery

@@ -57,35 +57,53 @@ Bytes FeedWorkload::GenerationPrefix(size_t generation) const {
 }
 
 Status FeedWorkload::WriteErasable(Step& step) {
-  const size_t generation = generations_.size() - 1;
+  const size_t generation = erasable_.generation();
   const Bytes key = GenerationPrefix(generation) + std::to_string(step.number());
   const TransactionOptions usual;
   const AbortAudit::Id audited = audit().Begin({.lock_ttl = usual.lock_life, .retention = step.client.retention});
   ORRERY_ASSIGN_OR_RETURN(const auto transaction, step.client.transactions->Begin(usual, step.deadline));
   audit().Started(audited, transaction->start());
-  ORRERY_RETURN_IF_ERROR(transaction->Put(key, MakeValue(step.number(), options().value_bytes), step.deadline));
+  const Bytes value = MakeValue(step.number(), options().value_bytes);
+  ORRERY_RETURN_IF_ERROR(transaction->Put(key, value, step.deadline));
+  erasable_.Begin(generation, key, value, transaction->start());
+  LateCopies& copies = late_writes_.try_emplace(key, step.client).first->second;
+  copies.OnSending(step.client);
   const Result<Timestamp> commit = transaction->Commit(step.deadline);
-  if (commit.ok()) generations_[generation].commits[key] = *commit;
+  if (commit.ok()) {
+    copies.OnAnswered(step.client);
+    erasable_.Committed(key, *commit);
+  } else if (commit.code() != StatusCode::kUnknownOutcome) {
+    erasable_.Failed(key);
+  }
   if (commit.code() != StatusCode::kConflict) return commit.status();
   // The deletion removes locks, too.
-  if (generations_[generation].erasing != Timestamp()) return step.client.Explain(RefusalCause::kGone, commit.status());
+  if (erasable_.MayBeErased(generation)) return step.client.Explain(RefusalCause::kGone, commit.status());
   return audit().Failed(step.client, audited, commit.status(), transaction->failure());
 }
 
 Status FeedWorkload::EraseGeneration(Step& step) {
   ORRERY_ASSIGN_OR_RETURN(const Timestamp now, step.client.transactions->Now(step.deadline));
-  generations_.back().erasing = now;
-  const KeySpan keys = SpanOfPrefix(GenerationPrefix(generations_.size() - 1));
-  generations_.emplace_back();
+  const KeySpan keys = SpanOfPrefix(GenerationPrefix(erasable_.generation()));
+  const std::vector<Bytes> committed = erasable_.BeginErasing(now);
   RegionCaller& regions = step.client.transactions->regions();
   kvrpcpb::DeleteRangeRequest request;
   request.set_start_key(keys.begin);
   request.set_end_key(keys.end);
   kvrpcpb::DeleteRangeResponse response;
   // Only the first region: what is left may stay.
-  return regions.AtPlace(PlaceOf(keys.begin), step.deadline, [&](const RegionCaller::Route& route) {
+  Region asked;
+  const auto ask = [&](const RegionCaller::Route& route) {
+    asked = route->region;
     return regions.Ask(route, StoreMethod::kKvDeleteRange, request, response, step.deadline);
-  });
+  };
+  ORRERY_RETURN_IF_ERROR(regions.AtPlace(PlaceOf(keys.begin), step.deadline, ask));
+  if (!response.error().empty()) return {StatusCode::kInvalidArgument, response.error()};
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp later, step.client.transactions->Now(step.deadline));
+  for (const Bytes& key : committed) {
+    if (asked.Contains(TxnRow(key))) erasable_.Erased(key, later);
+  }
+  if (!committed.empty()) ORRERY_PROBE(step.client.runtime.probes, "workload.feed.keys_erased");
+  return Status::Ok();
 }
 
 Status FeedWorkload::Observe(const Rows& rows, const Bytes& key, Timestamp at) {
@@ -96,11 +114,16 @@ Status FeedWorkload::Observe(const Rows& rows, const Bytes& key, Timestamp at) {
   return Status::Ok();
 }
 
-Status FeedWorkload::ObserveAll(const Rows& rows, Timestamp at) {
-  for (uint64_t key = 0; key < options().keys; ++key) {
-    ORRERY_RETURN_IF_ERROR(Observe(rows, options().key_prefix + NumberedKey(kName, key), at));
+Status FeedWorkload::ObserveAll(const WorkloadClient& client, const Rows& rows, Timestamp at, ErasableKeys::Past past) {
+  Rows others = rows;
+  for (uint64_t number = 0; number < options().keys; ++number) {
+    const Bytes key = options().key_prefix + NumberedKey(kName, number);
+    ORRERY_RETURN_IF_ERROR(Observe(rows, key, at));
+    others.erase(key);
   }
-  return Status::Ok();
+  const auto may_return = [&](const Bytes& key) { return late_writes_.at(key).MayArrive(client); };
+  const std::string wrong = erasable_.Judge(others, at, past, may_return);
+  return wrong.empty() ? Status::Ok() : Violation(fmt::format("a copy or a replay as of {} {}", at.value(), wrong));
 }
 
 Status FeedWorkload::Finish(WorkloadClient& client, Deadline deadline) {

@@ -3,7 +3,9 @@
 #include "client/backup/encrypted_store.h"
 #include "client/backup/restorable.h"
 #include "runtime/encryption/seeded_keys.h"
+#include "workloads/admin/late_copies.h"
 #include "workloads/backup/memory_store.h"
+#include "workloads/feed/erasable_keys.h"
 #include "workloads/txn/ledger_workload.h"
 
 namespace orrery {
@@ -37,11 +39,6 @@ class FeedWorkload final : public LedgerWorkload {
     Rows rows;
     std::map<Bytes, Timestamp> changed;  ///< When each shared key was last delivered.
   };
-  /// Keys that one range deletion erases. Each is written once.
-  struct Generation {
-    std::map<Bytes, Timestamp> commits;
-    Timestamp erasing;  ///< Before the deletion was sent; zero: it was not.
-  };
 
   // feed_workload.cc
   Status WriteErasable(Step& step);
@@ -51,7 +48,8 @@ class FeedWorkload final : public LedgerWorkload {
   bool IsErasable(const Bytes& key) const { return key.starts_with(Prefix() + "erased/"); }
   /// Has the ledger judge a shared key's value in `rows`.
   Status Observe(const Rows& rows, const Bytes& key, Timestamp at);
-  Status ObserveAll(const Rows& rows, Timestamp at);
+  /// The same for all shared keys. Judges the other keys at once.
+  Status ObserveAll(const WorkloadClient& client, const Rows& rows, Timestamp at, ErasableKeys::Past past);
 
   // feed_consumer.cc
   /// Takes up to `batches`. With `until`, it ends there.
@@ -64,7 +62,8 @@ class FeedWorkload final : public LedgerWorkload {
   Status CompareMoment(Step& step, const backup::JobOptions& job);
 
   Copy copy_;
-  std::vector<Generation> generations_{1};
+  ErasableKeys erasable_;
+  std::map<Bytes, LateCopies> late_writes_;                    ///< Of each erasable key.
   MemoryObjectStore* const stored_ = new MemoryObjectStore();  ///< `objects_` owns it, and encrypts.
   const std::unique_ptr<backup::ObjectStore> objects_ =
       backup::UnlockStore(std::unique_ptr<backup::ObjectStore>(stored_), encryption::SeededKeys(Random(0))).value();

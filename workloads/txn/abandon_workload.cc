@@ -110,7 +110,9 @@ Status AbandonWorkload::RunUpTo(Stage stage, WorkloadClient& client, ManualTrans
   const auto overwrite = [&]() -> Status {
     ORRERY_RETURN_IF_ERROR(txn.Prewrite(record.primary, value, deadline).status());
     ORRERY_ASSIGN_OR_RETURN(const Timestamp later, client.transactions->Now(deadline));
-    return txn.Commit(record.primary, later, deadline);
+    ORRERY_RETURN_IF_ERROR(txn.Commit(record.primary, later, deadline));
+    record.overwrite_commit = later;
+    return Status::Ok();
   };
   const Status overwritten = overwrite();
   return overwritten.code() == StatusCode::kConflict ? Status::Ok() : overwritten;  // Too old by now.
@@ -119,6 +121,13 @@ Status AbandonWorkload::RunUpTo(Stage stage, WorkloadClient& client, ManualTrans
 Status AbandonWorkload::Finish(WorkloadClient& client, Deadline deadline) {
   for (const Abandoned& txn : abandoned_) {
     ORRERY_ASSIGN_OR_RETURN(const uint64_t newest, AwaitAbandonedKey(client, txn.keyspace, txn.primary, deadline));
+    if (txn.overwrite_commit != Timestamp() && newest != txn.overwrite_commit.value()) {
+      report_ = LawReport::Broken("abandoned-transaction",
+                                  Printable(txn.primary) + " was overwritten at " + ToString(txn.overwrite_commit) +
+                                      ", and its newest version is of " + std::to_string(newest),
+                                  "lost-commit");
+      break;
+    }
     const uint64_t primary = txn.overwritten_commit == Timestamp() ? newest : txn.overwritten_commit.value();
     ORRERY_ASSIGN_OR_RETURN(const uint64_t secondary, AwaitAbandonedKey(client, txn.keyspace, txn.secondary, deadline));
     const bool committed = primary != 0;

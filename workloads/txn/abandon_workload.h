@@ -46,6 +46,7 @@ class AbandonWorkload final : public Workload {
     Bytes secondary;
     std::optional<bool> commits = false;  ///< Empty: the deciding request got no answer.
     Timestamp overwritten_commit = {};    ///< Set if the primary may have a newer version.
+    Timestamp overwrite_commit = {};      ///< Set if that version was acknowledged.
   };
 
   Status RunUpTo(Stage stage, WorkloadClient& client, ManualTransaction txn, Abandoned& record,

@@ -57,7 +57,10 @@ void BankWorkload::Transfer(WorkloadClient& client, const Operation& operation) 
     const uint64_t amount = std::min(wanted, balances[0]);
     balances[0] -= amount;
     balances[1] += amount;
-    for (size_t i = 0; i < 2; ++i) writes_.Add(op, micros[i].key, recorder().Int(balances[i]));
+    for (size_t i = 0; i < 2; ++i) {
+      writes_.Add(op, micros[i].key, recorder().Int(balances[i]));
+      NoteWrite(txn, keys[i], balances[i]);
+    }
     ORRERY_RETURN_IF_ERROR(txn.Put(keys[0], MakeValue(balances[0], options().value_bytes), deadline));
     return txn.Put(keys[1], MakeValue(balances[1], options().value_bytes), deadline);
   }).IgnoreError();  // Recorded either way.
@@ -84,6 +87,7 @@ Status BankWorkload::ReadAccounts(Transaction& txn, bool by_scan, bool reverse, 
     ORRERY_RETURN_IF_ERROR(read.status());
     rows = std::move(read).value();
   }
+  NoteRows(txn.start(), keys, rows);
   for (size_t i = 0; i < keys.size(); ++i) {
     const auto row = rows.find(keys[i]);
     results[i].value = Balance(row == rows.end() ? std::nullopt : std::optional(row->second));

@@ -27,10 +27,12 @@ void ClaimWorkload::Run(WorkloadClient& client, const Operation& operation) {
   const check::MicroOp take = check::Take(recorder().Text(kPrefix), recorder().Int(row));
   const auto insert = [&](Transaction& txn, Micros& results, Deadline deadline) {
     results.front() = take;
+    NoteWrite(txn, Key(kPrefix, row), number);
     return txn.Insert(Key(kPrefix, row), MakeValue(number, options().value_bytes), deadline);
   };
   const Status status = Transact(client, operation.detail, {take}, insert);
   if (status.ok()) claimed_.emplace(row, number);
+  if (status.code() == StatusCode::kAlreadyExists) found_taken_.insert(row);
 }
 
 std::vector<Bytes> ClaimWorkload::Rows() const {
@@ -41,16 +43,22 @@ std::vector<Bytes> ClaimWorkload::Rows() const {
 
 Status ClaimWorkload::ReadFinalState(WorkloadClient& client, Deadline deadline) {
   ORRERY_ASSIGN_OR_RETURN(const Timestamp now, client.transactions->Now(deadline));
-  Snapshot snapshot = client.transactions->At(now);
-  std::vector<Bytes> keys;
-  for (const auto& [row, number] : claimed_) keys.push_back(Key(kPrefix, row));
-  const auto rows = snapshot.BatchGet(keys, deadline);
-  ORRERY_RETURN_IF_ERROR(rows.status().Wrap("final read of all claims"));
+  const Bytes prefix = options().key_prefix + Bytes(kPrefix);
+  const auto pairs =
+      client.transactions->At(now).Scan({.begin = prefix + "/", .end = prefix + "0", .limit = UINT32_MAX}, deadline);
+  ORRERY_RETURN_IF_ERROR(pairs.status().Wrap("final read of all claims"));
+  std::map<Bytes, Bytes> rows;
+  for (const KeyValue& pair : *pairs) rows[pair.key] = pair.value;
+  NoteRows(now, Rows(), rows);
+  for (const uint64_t row : found_taken_) {
+    if (!rows.contains(Key(kPrefix, row)))
+      stolen_ = "row " + std::to_string(row) + " was said to exist and holds nothing";
+  }
   for (const auto& [row, number] : claimed_) {
-    const auto found = rows->find(Key(kPrefix, row));
-    if (found != rows->end() && ParseValue(found->second) == number) continue;
+    const auto found = rows.find(Key(kPrefix, row));
+    if (found != rows.end() && ParseValue(found->second) == number) continue;
     stolen_ = "row " + std::to_string(row) + " was inserted with number " + std::to_string(number) + " and holds " +
-              (found == rows->end() ? "nothing" : Printable(found->second));
+              (found == rows.end() ? "nothing" : Printable(found->second));
     break;
   }
   return Status::Ok();

@@ -1,5 +1,8 @@
 #pragma once
 
+#include <map>
+#include <set>
+
 #include "workloads/txn/transactional_workload.h"
 
 namespace orrery {
@@ -28,6 +31,7 @@ class ClaimWorkload final : public TransactionalWorkload {
 
  private:
   std::map<uint64_t, uint64_t> claimed_;  ///< Row to the number of whom was told that he had inserted it.
+  std::set<uint64_t> found_taken_;        ///< The rows of which somebody was told that they exist.
   std::string stolen_;                    ///< The first row in which another number was found in the end.
 };
 

@@ -178,6 +178,7 @@ Status IndexWorkload::ReadFinalState(WorkloadClient& client, Deadline deadline) 
     IndexEntries wanted;
     std::map<std::string, uint64_t> needed;
     for (const auto& [key, row] : rows) {
+      if (!records_.contains(key) && difference_.empty()) difference_ = "nobody has imported " + Printable(key);
       const std::optional<PackageRow> package = ParsePackageRow(row);
       if (!package) continue;  // Its reader finds it damaged.
       AddEntries(*package, wanted);

@@ -122,7 +122,9 @@ Result<ProtocolClient::Rows> LedgerWorkload::Read(ProtocolClient& protocol, cons
                                                   const ProtocolRead& how,
                                                   FunctionRef<Timestamp(Timestamp now)> choose) {
   const AbortAudit::Id id = audit_.Begin({.retention = protocol.client().retention});
+  const Timestamp acknowledged = ledger_.newest_commit();
   ORRERY_ASSIGN_OR_RETURN(const Timestamp now, protocol.Now());
+  ledger_.AddFreshTimestamp(acknowledged, now);
   const Timestamp at = choose(now);
   audit_.Started(id, now);
   audit_.ReadsAt(id, at);

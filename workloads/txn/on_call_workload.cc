@@ -29,10 +29,13 @@ OnCallWorkload::Micros OnCallWorkload::ReadsOf(uint64_t pair) {
 }
 
 Status OnCallWorkload::ReadPair(Transaction& txn, const std::vector<Bytes>& keys, Micros& results, Deadline deadline) {
+  std::map<Bytes, Bytes> rows;
   for (size_t i = 0; i < keys.size(); ++i) {
     ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> row, txn.Get(keys[i], deadline));
     results[i].value = row ? recorder().Stored(row) : recorder().Int(kThere);
+    if (row) rows[keys[i]] = *row;
   }
+  if (IsOptimistic(txn)) NoteRows(txn.start(), keys, rows);
   return Status::Ok();
 }
 
@@ -47,6 +50,7 @@ void OnCallWorkload::Run(WorkloadClient& client, const Operation& operation) {
              const check::Value there = recorder().Int(kThere);
              const bool leaves = results[self].value == there && results[1 - self].value == there;
              const uint64_t next = leaves ? kAway : kThere;
+             NoteWrite(txn, keys[self], next);
              return txn.Put(keys[self], MakeValue(next, options().value_bytes), deadline);
            })
       .IgnoreError();  // Recorded either way.

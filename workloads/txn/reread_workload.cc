@@ -36,6 +36,7 @@ void RereadWorkload::Put(WorkloadClient& client, const Operation& operation) {
   const bool erases = operation.detail % 8 == 0;
   const check::MicroOp write = check::Write(recorder().Text(key), erases ? check::kNil : recorder().Int(number));
   Transact(client, operation.detail, {write}, [&](Transaction& txn, Micros&, Deadline deadline) {
+    NoteWrite(txn, key, erases ? VersionLedger::Content() : number);
     return erases ? txn.Erase(key, deadline) : txn.Put(key, MakeValue(number, options().value_bytes), deadline);
   }).IgnoreError();  // Recorded either way.
 }
@@ -58,6 +59,7 @@ Status RereadWorkload::Remember(WorkloadClient& client, uint64_t detail) {
   const Deadline deadline = OperationDeadline(client);
   ORRERY_ASSIGN_OR_RETURN(const Timestamp now, client.transactions->Now(deadline));
   ORRERY_ASSIGN_OR_RETURN(Rows rows, ReadAll(client, now, detail, deadline));
+  NoteRows(now, TransactionalWorkload::Rows(), rows);
   std::deque<Memory>& memories = memories_[client.index];
   memories.push_back({.at = now, .rows = std::move(rows)});
   if (memories.size() > kMemoriesMax) memories.pop_front();
@@ -121,6 +123,9 @@ Status RereadWorkload::ReadFinalState(WorkloadClient& client, Deadline deadline)
       if (read.code() != StatusCode::kInvalidArgument) ORRERY_RETURN_IF_ERROR(read.Wrap("final reads"));
     }
   }
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, client.transactions->Now(deadline));
+  ORRERY_ASSIGN_OR_RETURN(const Rows rows, ReadAll(client, now, now.value(), deadline));
+  NoteRows(now, TransactionalWorkload::Rows(), rows);
   return Status::Ok();
 }
 

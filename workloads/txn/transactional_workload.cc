@@ -11,6 +11,7 @@
 #include "runtime/runtime.h"
 #include "workloads/admin/cluster_observer.h"
 #include "workloads/txn/lock_lifetime.h"
+#include "workloads/values.h"
 
 namespace orrery {
 namespace {
@@ -22,6 +23,8 @@ constexpr int kFinalReadAttempts = 3;
 constexpr Duration kLastSteps = milliseconds(60);
 constexpr Duration kPauseBetweenLooks = milliseconds(100);
 constexpr Duration kPauseBetweenSweeps = seconds(2);
+/// Nobody writes it.
+constexpr uint64_t kDamagedValueNumber = UINT64_MAX;
 
 }  // namespace
 
@@ -54,20 +57,27 @@ Status TransactionalWorkload::RunInManner(WorkloadClient& client, const Manner& 
                                                .pessimistic = manner.options.pessimistic,
                                                .lock_ttl = manner.options.lock_life,
                                                .retention = client.retention});
+  const Timestamp acknowledged = ledger_.newest_commit();
   Result<std::unique_ptr<Transaction>> begun = client.transactions->Begin(manner.options, deadline);
   Status status = begun.status();
   const std::unique_ptr<Transaction> txn = begun.ok() ? std::move(begun).value() : nullptr;
   const LockLifetime lifetime(client, manner.options);
+  Draft draft{.pessimistic = manner.options.pessimistic};
   const auto commit = [&] {
     audit_.Extended(audited, lifetime.LeastTtl(txn->start()));
-    const Result<Timestamp> committed = txn->Commit(deadline);
+    const Result<Timestamp> committed = CommitNoted(*txn, draft, deadline);
     if (committed.ok()) audit_.Committed(audited, *committed);
     if (committed.ok() && *committed != txn->start()) pending.SetTimestamps(txn->start(), *committed);
     return committed.status();
   };
-  if (status.ok()) audit_.Started(audited, txn->start());
-  if (status.ok()) pending.SetTimestamps(txn->start());
-  if (status.ok()) status = body(*txn, micros, deadline);
+  if (status.ok()) {
+    audit_.Started(audited, txn->start());
+    ledger_.AddFreshTimestamp(acknowledged, txn->start());
+    pending.SetTimestamps(txn->start());
+    drafts_[txn->start()] = draft;
+    status = body(*txn, micros, deadline);
+    if (auto noted = drafts_.extract(txn->start())) draft = std::move(noted.mapped());
+  }
   if (status.ok() && manner.stands_still > Duration(0)) {
     const Instant until = client.runtime.clock.Now() + manner.stands_still;
     client.idle_until = std::max(client.idle_until, until);
@@ -91,6 +101,31 @@ Status TransactionalWorkload::RunInManner(WorkloadClient& client, const Manner& 
     pending.Failed(audit_.Failed(client, audited, status, txn == nullptr ? TransactionFailure::kNone : txn->failure()));
   }
   return status;
+}
+
+Result<Timestamp> TransactionalWorkload::CommitNoted(Transaction& txn, const Draft& draft, Deadline deadline) {
+  if (draft.writes.empty()) return txn.Commit(deadline);
+  const VersionLedger::Id id = ledger_.Begin(txn.start(), draft.writes, draft.pessimistic);
+  Result<Timestamp> committed = txn.Commit(deadline);
+  if (committed.ok()) {
+    ledger_.Committed(id, *committed);
+  } else if (committed.code() != StatusCode::kUnknownOutcome) {
+    ledger_.Aborted(id);
+  }
+  return committed;
+}
+
+void TransactionalWorkload::NoteWrite(const Transaction& txn, const Bytes& key, VersionLedger::Content content) {
+  drafts_[txn.start()].writes[key] = content;
+}
+
+void TransactionalWorkload::NoteRows(Timestamp at, const std::vector<Bytes>& keys, const std::map<Bytes, Bytes>& rows) {
+  for (const Bytes& key : keys) {
+    if (!rows.contains(key)) ledger_.Add({.key = key, .at = at, .found = std::nullopt});
+  }
+  for (const auto& [key, value] : rows) {
+    ledger_.Add({.key = key, .at = at, .found = ParseValue(value).value_or(kDamagedValueNumber)});
+  }
 }
 
 Status TransactionalWorkload::Transact(WorkloadClient& client, uint64_t detail, Micros micros, Body body) {
@@ -139,6 +174,7 @@ std::vector<Bytes> TransactionalWorkload::Footprint(const Micros& micros) const 
 LawReport TransactionalWorkload::JudgeOperations() {
   LawReport history = JudgeHistory();
   if (history.verdict == LawReport::Verdict::kBroken) return history;
+  if (LawReport reads = ledger_.Judge(); reads.verdict == LawReport::Verdict::kBroken) return reads;
   LawReport aborts = audit_.Judge();
   return aborts.verdict == LawReport::Verdict::kBroken ? aborts : history;
 }

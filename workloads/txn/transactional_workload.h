@@ -1,5 +1,7 @@
 #pragma once
 
+#include <map>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -8,6 +10,7 @@
 #include "runtime/base/function_ref.h"
 #include "workloads/recording_workload.h"
 #include "workloads/txn/abort_audit.h"
+#include "workloads/txn/version_ledger.h"
 
 namespace orrery {
 
@@ -22,7 +25,7 @@ class TransactionalWorkload : public RecordingWorkload {
   /// Reads the final state, then sees to it that nothing is left of the transactions but what they have written: no
   /// lock, no value without a record, and where the client awaits that, no old version.
   Status Finish(WorkloadClient& client, Deadline deadline) final;
-  /// The history first, then whether every abort had a cause (AbortAudit).
+  /// The history first, then the noted reads (VersionLedger), then whether every abort had a cause (AbortAudit).
   LawReport JudgeOperations() final;
 
  protected:
@@ -47,6 +50,16 @@ class TransactionalWorkload : public RecordingWorkload {
   /// Counts an operation that writes nothing and is not recorded. Suspends if it was refused as too old.
   void CountRead(WorkloadClient& client, const Status& status);
 
+  // For workloads whose invariant would not notice a transaction that is lost whole, or takes effect after it failed.
+  // Every write of a key whose reads are noted must be noted, too. None of these suspends.
+
+  /// `txn`, which a Body was given, writes the value with that number (values.h), or deletes the key.
+  void NoteWrite(const Transaction& txn, const Bytes& key, VersionLedger::Content content);
+  /// A read of `keys` as of `at` has returned `rows`.
+  void NoteRows(Timestamp at, const std::vector<Bytes>& keys, const std::map<Bytes, Bytes>& rows);
+  /// Whether `txn`, which a Body was given, reads the keys that it has locked as of its start, too.
+  bool IsOptimistic(const Transaction& txn) { return !drafts_[txn.start()].pessimistic; }
+
   /// A seed for Operation::detail.
   static uint64_t DrawDetail(Random& random) { return 1 + random.Below(uint64_t{1} << 31); }
 
@@ -57,11 +70,21 @@ class TransactionalWorkload : public RecordingWorkload {
 
  private:
   struct Manner;
+  /// What a Body has noted so far.
+  struct Draft {
+    bool pessimistic = false;
+    std::map<Bytes, VersionLedger::Content> writes = {};
+  };
+
+  /// Commits, and enters the noted writes and their outcome in the ledger. Suspends.
+  Result<Timestamp> CommitNoted(Transaction& txn, const Draft& draft, Deadline deadline);
   Status RunInManner(WorkloadClient& client, const Manner& manner, Micros micros, Body body, Deadline deadline);
   static Status AwaitNoLocks(WorkloadClient& client, Deadline deadline);
   Status AwaitNoLeftovers(WorkloadClient& client, Deadline deadline) const;
 
   AbortAudit audit_;
+  VersionLedger ledger_;
+  std::map<Timestamp, Draft> drafts_;  ///< By start timestamp, while the Body runs.
 };
 
 }  // namespace orrery

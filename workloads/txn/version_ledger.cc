@@ -1,6 +1,7 @@
 #include "workloads/txn/version_ledger.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace orrery {
@@ -16,10 +17,21 @@ std::string ReadName(const VersionLedger::Read& read) {
 
 }  // namespace
 
-VersionLedger::Id VersionLedger::Begin(Timestamp start, const std::map<Bytes, Content>& writes) {
+VersionLedger::Id VersionLedger::Begin(Timestamp start, const std::map<Bytes, Content>& writes, bool pessimistic) {
   for (const auto& [key, content] : writes) writes_[key].push_back({.txn = txns_.size(), .content = content});
-  txns_.push_back({.start = start});
+  txns_.push_back({.start = start, .pessimistic = pessimistic});
   return txns_.size() - 1;
+}
+
+void VersionLedger::Committed(Id id, Timestamp commit) {
+  txns_.at(id).commit = commit;
+  newest_commit_ = std::max(newest_commit_, commit);
+}
+
+void VersionLedger::AddFreshTimestamp(Timestamp floor, Timestamp fresh) {
+  if (fresh >= floor || !stale_timestamp_.empty()) return;
+  stale_timestamp_ = "timestamp " + ToString(fresh) + " was asked for after the commit at " + ToString(floor) +
+                     " was acknowledged, and does not show it";
 }
 
 const std::vector<VersionLedger::Write>& VersionLedger::WritesTo(const Bytes& key) const {
@@ -36,48 +48,103 @@ Timestamp VersionLedger::NewestCommit(const Bytes& key, Timestamp at, bool only_
   return newest;
 }
 
-std::string VersionLedger::FindOverlap() const {
+std::map<Bytes, VersionLedger::Versions> VersionLedger::VersionsByKey() const {
+  std::map<Bytes, Versions> all;
   for (const auto& [key, writes] : writes_) {
-    std::vector<std::pair<Timestamp, Timestamp>> commits_and_starts;
+    Versions& versions = all[key];
     for (const Write& write : writes) {
       const Txn& txn = txns_[write.txn];
-      if (txn.commit != Timestamp()) commits_and_starts.emplace_back(txn.commit, txn.start);
+      if (txn.commit != Timestamp()) {
+        versions.committed.emplace(txn.commit, &write);
+      } else if (!txn.aborted) {
+        versions.open.push_back(&write);
+      }
     }
-    std::sort(commits_and_starts.begin(), commits_and_starts.end());
-    for (size_t i = 1; i < commits_and_starts.size(); ++i) {
-      const auto [commit, start] = commits_and_starts[i];
-      const Timestamp earlier = commits_and_starts[i - 1].first;
-      if (earlier <= start) continue;
-      return "transaction " + ToString(start) + " committed to " + Printable(key) + " at " + ToString(commit) +
+  }
+  return all;
+}
+
+std::string VersionLedger::FindOverlap(const Bytes& key, const Versions& versions) const {
+  Timestamp earlier;
+  for (const auto& [commit, write] : versions.committed) {
+    const Txn& txn = txns_[write->txn];
+    if (txn.pessimistic ? earlier == commit : earlier > txn.start) {
+      return "transaction " + ToString(txn.start) + " committed to " + Printable(key) + " at " + ToString(commit) +
              ", although another had at " + ToString(earlier);
     }
+    earlier = commit;
   }
   return "";
 }
 
-bool VersionLedger::Explain(const Read& read, std::map<Id, Evidence>& unknown) const {
-  const Timestamp oldest = read.oldest ? *read.oldest : NewestCommit(read.key, read.at);
-  bool by_known = oldest == Timestamp() && !read.found;
-  std::vector<Id> matching;
-  std::vector<Id> others;
-  for (const Write& write : WritesTo(read.key)) {
-    const Txn& txn = txns_[write.txn];
-    if (txn.commit != Timestamp()) {
-      by_known |= write.content == read.found && oldest <= txn.commit && txn.commit <= read.at;
-    } else if (!txn.aborted && oldest <= txn.start && txn.start < read.at) {
-      (write.content == read.found ? matching : others).push_back(write.txn);
+std::string VersionLedger::FindOverlap(const Bytes& key, const Versions& versions,
+                                       const std::map<Id, Evidence>& unknown) const {
+  for (const Write* write : versions.open) {
+    const Txn& txn = txns_[write->txn];
+    const auto evidence = unknown.find(write->txn);
+    if (txn.pessimistic || evidence == unknown.end() || evidence->second.seen == nullptr) continue;
+    const Read* missed = evidence->second.missed;
+    const Timestamp committed_after = missed == nullptr ? txn.start : missed->at;
+    // Known commits do not overlap each other, so the next one began first.
+    const auto next = versions.committed.upper_bound(txn.start);
+    if (next == versions.committed.end()) continue;
+    const Txn& rival = txns_[next->second->txn];
+    if (rival.pessimistic || rival.start > committed_after) continue;
+    return ReadName(*evidence->second.seen) + " shows transaction " + ToString(txn.start) + ", although transaction " +
+           ToString(rival.start) + " committed to " + Printable(key) + " at " + ToString(rival.commit);
+  }
+  return "";
+}
+
+VersionLedger::Explanation VersionLedger::Explain(const Read& read, const Versions& versions) const {
+  const auto end = versions.committed.upper_bound(read.at);
+  const bool has_version = end != versions.committed.begin();
+  const Timestamp oldest = read.oldest ? *read.oldest : has_version ? std::prev(end)->first : Timestamp();
+  Explanation explanation;
+  explanation.by_known = oldest == Timestamp() && !read.found;
+  for (auto version = end; version != versions.committed.begin() && (--version)->first >= oldest;) {
+    explanation.by_known |= version->second->content == read.found;
+  }
+  for (const Write* write : versions.open) {
+    const Txn& txn = txns_[write->txn];
+    // A pessimistic transaction follows the commits that were begun before it held the lock, whenever it started.
+    const bool is_newer =
+        txn.pessimistic && has_version ? std::prev(end)->second->txn < write->txn : oldest <= txn.start;
+    if (!is_newer || txn.start >= read.at) continue;
+    (write->content == read.found ? explanation.matching : explanation.others).push_back(write->txn);
+  }
+  return explanation;
+}
+
+const VersionLedger::Read* VersionLedger::CollectEvidence(const std::map<Bytes, Versions>& versions,
+                                                          std::map<Id, Evidence>& unknown) const {
+  const auto note_missed = [&unknown](Id id, const Read& read) {
+    const Read*& missed = unknown[id].missed;
+    if (missed == nullptr || read.at > missed->at) missed = &read;
+  };
+  const Versions none;
+  std::vector<std::pair<const Read*, Explanation>> showing_unknown;
+  for (const Read& read : reads_) {
+    const auto of_key = versions.find(read.key);
+    Explanation explanation = Explain(read, of_key == versions.end() ? none : of_key->second);
+    if (!explanation.by_known && explanation.matching.empty()) return &read;
+    if (read.oldest) continue;
+    if (explanation.matching.empty()) {
+      for (const Id id : explanation.others) note_missed(id, read);
+    } else if (!explanation.by_known && explanation.matching.size() == 1) {
+      const Read*& seen = unknown[explanation.matching[0]].seen;
+      if (seen == nullptr || read.at < seen->at) seen = &read;
+      showing_unknown.emplace_back(&read, std::move(explanation));
     }
   }
-  if (read.oldest) return by_known || !matching.empty();
-  if (!by_known && matching.size() == 1) {
-    const Read*& seen = unknown[matching[0]].seen;
-    if (seen == nullptr || read.at < seen->at) seen = &read;
+  // Whatever started after such a transaction was first seen would have overwritten it.
+  for (const auto& [read, explanation] : showing_unknown) {
+    const Timestamp first_seen = unknown.at(explanation.matching[0]).seen->at;
+    for (const Id id : explanation.others) {
+      if (txns_[id].start >= first_seen) note_missed(id, *read);
+    }
   }
-  for (size_t i = 0; by_known && matching.empty() && i < others.size(); ++i) {
-    const Read*& missed = unknown[others[i]].missed;
-    if (missed == nullptr || read.at > missed->at) missed = &read;
-  }
-  return by_known || !matching.empty();
+  return nullptr;
 }
 
 std::string VersionLedger::DescribeWrongRead(const Read& read) const {
@@ -96,11 +163,14 @@ std::string VersionLedger::DescribeWrongRead(const Read& read) const {
 }
 
 LawReport VersionLedger::Judge() const {
-  if (std::string overlap = FindOverlap(); !overlap.empty())
-    return LawReport::Broken("lost-update", std::move(overlap));
+  const std::map<Bytes, Versions> versions = VersionsByKey();
+  for (const auto& [key, of_key] : versions) {
+    if (std::string words = FindOverlap(key, of_key); !words.empty())
+      return LawReport::Broken("lost-update", std::move(words));
+  }
   std::map<Id, Evidence> unknown;
-  for (const Read& read : reads_) {
-    if (!Explain(read, unknown)) return LawReport::Broken("wrong-version", DescribeWrongRead(read));
+  if (const Read* wrong = CollectEvidence(versions, unknown)) {
+    return LawReport::Broken("wrong-version", DescribeWrongRead(*wrong));
   }
   for (const auto& [id, evidence] : unknown) {
     if (evidence.seen == nullptr || evidence.missed == nullptr || evidence.missed->at < evidence.seen->at) continue;
@@ -108,7 +178,11 @@ LawReport VersionLedger::Judge() const {
                                                      ToString(txns_[id].start) + ", and " + ReadName(*evidence.missed) +
                                                      " does not");
   }
-  return LawReport::Holds();
+  for (const auto& [key, of_key] : versions) {
+    std::string words = FindOverlap(key, of_key, unknown);
+    if (!words.empty()) return LawReport::Broken("lost-update", std::move(words));
+  }
+  return stale_timestamp_.empty() ? LawReport::Holds() : LawReport::Broken("wrong-version", stale_timestamp_);
 }
 
 }  // namespace orrery

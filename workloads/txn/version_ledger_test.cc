@@ -47,5 +47,43 @@ TEST_CASE("Version ledger: two writers of a key must not overlap") {
   CHECK(ledger.Judge().law == "lost-update");
 }
 
+TEST_CASE("Version ledger: a transaction of unknown outcome that was seen counts as committed") {
+  VersionLedger ledger = SomeVersions();
+  SUBCASE("another must not overlap it") {
+    ledger.Committed(ledger.Begin(Timestamp(49), {{"x", 4}}), Timestamp(70));
+    CHECK(ledger.Judge().law.empty());
+    ledger.Add({"y", Timestamp(60), 3});
+    CHECK(ledger.Judge().law == "lost-update");
+  }
+  SUBCASE("it does not come back after another has overwritten it") {
+    ledger.Add({"x", Timestamp(60), 3});
+    ledger.Begin(Timestamp(61), {{"x", 4}});
+    ledger.Add({"x", Timestamp(65), 3});
+    ledger.Add({"x", Timestamp(70), 4});
+    CHECK(ledger.Judge().law.empty());
+    ledger.Add({"x", Timestamp(80), 3});
+    CHECK(ledger.Judge().law == "torn-transaction");
+  }
+}
+
+TEST_CASE("Version ledger: a pessimistic transaction follows the commits before its lock, and no later one") {
+  VersionLedger ledger = SomeVersions();
+  ledger.Committed(ledger.Begin(Timestamp(5), {{"x", 4}}, /*pessimistic=*/true), Timestamp(45));
+  ledger.Begin(Timestamp(6), {{"x", 5}}, /*pessimistic=*/true);
+  ledger.Add({"x", Timestamp(47), 5});
+  ledger.Committed(ledger.Begin(Timestamp(7), {{"x", 6}}, /*pessimistic=*/true), Timestamp(48));
+  CHECK(ledger.Judge().law.empty());
+  ledger.Add({"x", Timestamp(49), 5});
+  CHECK(ledger.Judge().law == "wrong-version");
+}
+
+TEST_CASE("Version ledger: a fresh timestamp shows every acknowledged commit") {
+  VersionLedger ledger = SomeVersions();
+  ledger.AddFreshTimestamp(ledger.newest_commit(), Timestamp(40));
+  CHECK(ledger.Judge().law.empty());
+  ledger.AddFreshTimestamp(ledger.newest_commit(), Timestamp(39));
+  CHECK(ledger.Judge().law == "wrong-version");
+}
+
 }  // namespace
 }  // namespace orrery
