@@ -7,7 +7,7 @@ orrery_library(orrery_workloads
           recording_workload.cc ${redis_workload_sources}
           register_workload.cc set_workload.cc timestamp_workload.cc txn/bank_workload.cc
           txn/claim_workload.cc txn/index_workload.cc txn/isolation_workload.cc txn/on_call_workload.cc txn/package_row.cc
-          txn/reread_workload.cc txn/sql_query.cc txn/sql_workload.cc txn/table_row.cc
+          txn/reread_workload.cc
           txn/transactional_workload.cc values.cc workload.cc workload_table.cc
           txn/abandon_workload.cc txn/abort_audit.cc txn/audited_commit.cc txn/bulk_workload.cc txn/foreign_workload.cc
           txn/hot_lock_workload.cc txn/keyspaces_workload.cc txn/ledger_workload.cc txn/overtaken_workload.cc
@@ -15,7 +15,7 @@ orrery_library(orrery_workloads
           backup/backup_operator.cc backup/backup_workload.cc backup/raw_history.cc
           etcd/etcd_ledger.cc etcd/etcd_workload.cc
           feed/erasable_keys.cc feed/feed_consumer.cc feed/feed_follower.cc feed/feed_workload.cc
-          sql/analyze.cc sql/cell.cc sql/expression.cc sql/select.cc sql/table.cc sql/types_workload.cc
+          sql/analyze.cc sql/cell.cc sql/expression.cc sql/select.cc sql/sql_workload.cc sql/table.cc
           admin/admin_workload.cc admin/gc_client.cc admin/key_limit_workload.cc admin/late_copies.cc admin/metadata_workload.cc
           admin/settings_workload.cc admin/shards_workload.cc admin/upgrade_workload.cc
           admin/region_audit.cc admin/routing_workload.cc admin/safe_point_workload.cc admin/topology_checks.cc

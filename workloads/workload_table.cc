@@ -19,7 +19,7 @@
 #include "workloads/register_workload.h"
 #include "workloads/requests/requests_workload.h"
 #include "workloads/set_workload.h"
-#include "workloads/sql/types_workload.h"
+#include "workloads/sql/sql_workload.h"
 #include "workloads/timestamp_workload.h"
 #include "workloads/txn/abandon_workload.h"
 #include "workloads/txn/bank_workload.h"
@@ -33,7 +33,6 @@
 #include "workloads/txn/on_call_workload.h"
 #include "workloads/txn/overtaken_workload.h"
 #include "workloads/txn/reread_workload.h"
-#include "workloads/txn/sql_workload.h"
 #include "workloads/txn/stepwise_workload.h"
 #include "workloads/workload.h"
 

@@ -12,6 +12,7 @@
 #include "api/pd_api.h"
 #include "api/proto/accesspb.pb.h"
 #include "api/proto/clusterpb.pb.h"
+#include "api/proto/coprocessor.pb.h"
 #include "api/proto/kvrpcpb.pb.h"
 #include "api/too_old.h"
 #include "api/traffic_api.h"
@@ -108,6 +109,19 @@ TEST_CASE("Sabotage: a transaction stores another value than it wrote") {
 TEST_CASE("Sabotage: a scan omits a row") {
   CHECK(ViolationUnder({.workload = "reread", .keys = 4}, ScansOmitLastRow()) == "unrepeatable-read");
   CHECK(ViolationUnder({.workload = "index"}, ScansOmitLastRow()) == "index-differs");
+}
+
+TEST_CASE("Sabotage: the coprocessor returns rows twice, or a table misses a commit") {
+  const auto repeat = [](RpcMethod method, RpcReply& reply) {
+    coprocessor::Response response;
+    if (method != StoreMethod::kCoprocessor || !reply.ok() || !response.ParseFromString(reply.payload)) return;
+    response.set_data(response.data() + response.data());  // Concatenated messages parse as one.
+    reply.payload = response.SerializeAsString();
+  };
+  CHECK(ViolationUnder({.workload = "sql", .keys = 8}, {.reply = repeat}) == "wrong-computation");
+  const auto erase = [](kvrpcpb::PrewriteRequest& request) { request.mutable_mutations(0)->set_op(kvrpcpb::Del); };
+  const Sabotage lossy = EditRequests<kvrpcpb::PrewriteRequest>(StoreMethod::kKvPrewrite, erase);
+  CHECK(ViolationUnder({.workload = "sql", .keys = 8}, lossy) == "wrong-version");
 }
 
 TEST_CASE("Sabotage: the coprocessor returns no rows") {

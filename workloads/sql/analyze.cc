@@ -60,7 +60,7 @@ Status CheckHistogram(const tipb::Histogram& histogram, const std::vector<Bytes>
 Status CheckIndex(const std::vector<Bytes>& answers, const std::vector<Row>& rows) {
   ORRERY_ASSIGN_OR_RETURN(const auto responses, ParseAll<tipb::AnalyzeIndexResp>(answers));
   std::vector<Bytes> values;
-  for (const Row& row : Project(rows, Source::kByName)) {
+  for (const Row& row : Project(rows, Source::kByName, ColumnsOf(Source::kByName))) {
     values.push_back(EncodeDatum(row[0], TypeOf(kName), true) + EncodeDatum(row[1], TypeOf(kCount), true));
   }
   int64_t next = 0;

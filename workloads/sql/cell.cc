@@ -9,7 +9,6 @@
 
 #include "api/keys.h"
 #include "runtime/base/assert.h"
-#include "workloads/txn/table_row.h"
 
 namespace orrery::sql {
 namespace {
@@ -40,6 +39,15 @@ constexpr int kChunkWords = 9;
 
 Status Malformed(std::string_view what) {
   return Status(StatusCode::kCorruption, fmt::format("a store returned a malformed {}", what));
+}
+
+/// Varints of signed numbers alternate between the signs: 0, -1, 1, -2.
+uint64_t Alternate(int64_t number) {
+  return (static_cast<uint64_t>(number) << 1) ^ static_cast<uint64_t>(number >> 63);
+}
+
+int64_t Straighten(uint64_t alternating) {
+  return static_cast<int64_t>(alternating >> 1) ^ -static_cast<int64_t>(alternating & 1);
 }
 
 bool IsTime(Type type) {
@@ -238,6 +246,12 @@ int32_t MysqlType(Type type) {
 
 int32_t MysqlFlags(Type type) {
   return type == Type::kUnsigned ? 32 : 0;
+}
+
+Bytes OrderedNumber(int64_t number) {
+  Bytes bytes;
+  Encoder(bytes).BigEndian64(static_cast<uint64_t>(number) ^ kTopBit);
+  return bytes;
 }
 
 Bytes EncodeConstant(const Cell& cell, Type type) {

@@ -34,6 +34,8 @@ std::span<const ByteView> JsonValues();
 int32_t MysqlType(Type type);
 int32_t MysqlFlags(Type type);
 
+/// Eight bytes that compare as the numbers do.
+Bytes OrderedNumber(int64_t number);
 /// As a constant in an expression. Requires: not null; a decimal is a whole number of cents below 10,000.
 Bytes EncodeConstant(const Cell& cell, Type type);
 /// As a column of a row in format 2. Requirements as of EncodeConstant.

@@ -4,7 +4,6 @@
 #include <cmath>
 
 #include "runtime/base/assert.h"
-#include "workloads/txn/table_row.h"
 
 namespace orrery::sql {
 namespace {
@@ -15,6 +14,7 @@ enum Signature : int32_t {
   kCastIntAsDecimal = 4,
   kCastDecimalAsReal = 21,
   kLess = 100,
+  kGreaterOrEqual = 130,
   kPlusInt = 203,
   kAnd = 3101,
   kOr = 3102,
@@ -144,6 +144,11 @@ Expression ExpressionDrawer::Reference(Column column) const {
 Expression ExpressionDrawer::Overflowing() const {
   return Call(Type::kInt, kPlusInt, "+", {Reference(kCount), Constant(Type::kInt, int64_t{INT64_MAX})},
               Strict([](const Row&) { return Truth(true); }));
+}
+
+Expression ExpressionDrawer::AtLeast(Column column, int64_t least) const {
+  return Call(Type::kInt, kGreaterOrEqual, ">=", {Reference(column), Constant(Type::kInt, least)},
+              Strict([](const Row& v) { return Truth(v[0] >= v[1]); }));
 }
 
 Type ExpressionDrawer::DrawType() {

@@ -31,6 +31,8 @@ class ExpressionDrawer {
   Type DrawType();
   /// Requires: the scan has the column.
   Expression Reference(Column column) const;
+  /// Requires: the scan has the column, which holds integers.
+  Expression AtLeast(Column column, int64_t least) const;
   /// count + INT64_MAX: out of range where the count is positive. Requires: the scan has that column.
   Expression Overflowing() const;
 

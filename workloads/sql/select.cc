@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 
 #include "workloads/sql/expression.h"
 #include "workloads/sql/query.h"
@@ -15,6 +16,9 @@ constexpr uint64_t kSelectFlags = 2 | 32;
 constexpr int32_t kErrorOutOfMemory = 1038;
 constexpr int32_t kErrorOutOfRange = 1690;
 constexpr int kExpressionDepth = 2;
+constexpr uint64_t kRangesMax = 3;
+constexpr uint64_t kLimitMax = 40;
+constexpr uint64_t kPageRowsMax = 60;
 
 struct Zone {
   const char* name;
@@ -27,6 +31,8 @@ struct Plan {
   tipb::DAGRequest request;
   std::string text;
   Source source = Source::kTable;
+  std::vector<Column> columns;
+  std::vector<int64_t> borders;  ///< Ascending row ids. Each pair is a range [begin, end); without any, all is read.
   int64_t zone_offset = 0;
   bool backwards = false;
   bool overflows = false;  ///< The condition is out of range for a row with a positive count.
@@ -48,7 +54,7 @@ void AddScan(Plan& plan, const Table& table) {
   const auto fill = [&](auto& scan) {
     scan.set_table_id(table.id());
     scan.set_desc(plan.backwards);
-    for (const Column column : ColumnsOf(plan.source)) {
+    for (const Column column : plan.columns) {
       *scan.add_columns() = InfoOf(column);
       plan.types.push_back(TypeOf(column));
       plan.text += fmt::format("{}{}", plan.text.empty() ? "SELECT " : ", ", NameOf(column));
@@ -64,22 +70,36 @@ void AddWhere(Plan& plan, const Expression& condition) {
   plan.text += " WHERE " + condition.text;
 }
 
-void AddOrderBy(Plan& plan, ExpressionDrawer& drawer, Random& random) {
-  const Expression key = drawer.Draw(drawer.DrawType(), kExpressionDepth);
-  const Expression id = drawer.Reference(kId);
-  const bool descending = random.Chance(0.5);
-  const size_t limit = 1 + random.Below(20);
+void AddLimit(Plan& plan, size_t limit) {
+  AddExecutor(plan, tipb::TypeLimit).mutable_limit()->set_limit(limit);
+  plan.text += fmt::format(" LIMIT {}", limit);
+  plan.combine = [limit](std::vector<Row>& rows) { rows.resize(std::min(rows.size(), limit)); };
+}
+
+/// By one or two expressions and the row id, each in a direction of its own.
+void AddOrderBy(Plan& plan, size_t limit, ExpressionDrawer& drawer, Random& random) {
   tipb::TopN& top = *AddExecutor(plan, tipb::TypeTopN).mutable_topn();
   top.set_limit(limit);
-  for (const Expression* item : {&key, &id}) {
+  plan.text += " ORDER BY";
+  std::vector<std::pair<Expression, bool>> items;
+  for (int64_t left = random.Between(1, 2); left >= 0; --left) {
+    const Expression key = left == 0 ? drawer.Reference(kId) : drawer.Draw(drawer.DrawType(), kExpressionDepth);
     tipb::ByItem& by = *top.add_order_by();
-    *by.mutable_expr() = item->message;
-    by.set_desc(descending);
+    *by.mutable_expr() = key.message;
+    by.set_desc(random.Chance(0.5));
+    items.emplace_back(key, by.desc());
+    plan.text += fmt::format(" {}{}", key.text, by.desc() ? " DESC" : "");
   }
-  plan.text += fmt::format(" ORDER BY ({}, id){} LIMIT {}", key.text, descending ? " DESC" : "", limit);
-  plan.combine = [key = key.evaluate, id = id.evaluate, descending, limit](std::vector<Row>& rows) {
-    std::ranges::sort(rows, std::less<>(), [&](const Row& row) { return Row{key(row), id(row)}; });
-    if (descending) std::ranges::reverse(rows);
+  plan.text += fmt::format(" LIMIT {}", limit);
+  plan.combine = [items, limit](std::vector<Row>& rows) {
+    std::ranges::sort(rows, [&items](const Row& a, const Row& b) {
+      for (const auto& [key, descending] : items) {
+        const Cell left = key.evaluate(a);
+        const Cell right = key.evaluate(b);
+        if (left != right) return descending ? right < left : left < right;
+      }
+      return false;
+    });
     rows.resize(std::min(rows.size(), limit));
   };
 }
@@ -135,6 +155,7 @@ void AddGroupBy(Plan& plan, ExpressionDrawer& drawer, Random& random) {
   AddFunction(plan, tipb::Sum, drawer.Draw(Type::kReal, 0), Type::kReal, totals);
   const Expression averaged = drawer.Draw(Type::kInt, kExpressionDepth);
   AddFunction(plan, tipb::Avg, averaged, random.Chance(0.5) ? Type::kInt : Type::kDecimal, totals);
+  AddFunction(plan, tipb::Sum, drawer.Draw(Type::kInt, 0), Type::kInt, totals);
   for (const tipb::ExprType function : {tipb::Min, tipb::Max}) {
     const Expression argument = drawer.Draw(drawer.DrawType(), kExpressionDepth);
     AddFunction(plan, function, argument, argument.type, totals);
@@ -162,13 +183,18 @@ Row OutOfRangeMarker() {
   return {Bytes("error: out of range")};
 }
 
-std::vector<Row> ExpectedRows(const Plan& plan, const std::vector<Row>& table) {
+std::vector<Row> ExpectedRows(const Plan& plan, std::vector<Row> table) {
+  std::erase_if(table, [&plan](const Row& row) {
+    const auto behind = std::ranges::upper_bound(plan.borders, std::get<int64_t>(row[kId]));
+    return !plan.borders.empty() && (behind - plan.borders.begin()) % 2 == 0;
+  });
   const auto positive = [](const Row& row) { return row[kCount] > Cell(int64_t{0}); };
   if (plan.overflows && std::ranges::any_of(table, positive)) return {OutOfRangeMarker()};
   std::vector<Row> rows;
-  for (const Row& row : Project(table, plan.source)) {
+  for (const Row& row : Project(table, plan.source, plan.columns)) {
     if (IsTrue(plan.condition(row))) rows.push_back(plan.partial(row));
   }
+  if (plan.backwards) std::ranges::reverse(rows);
   plan.combine(rows);
   return rows;
 }
@@ -184,7 +210,6 @@ Result<std::vector<Row>> ReturnedRows(const Plan& plan, const std::vector<Bytes>
       return Status(refused ? StatusCode::kTooLarge : StatusCode::kCorruption, response.error().msg());
     }
     ORRERY_ASSIGN_OR_RETURN(std::vector<Row> part, DecodeRows(response, plan.types, plan.zone_offset));
-    if (plan.backwards) std::ranges::reverse(part);
     std::ranges::move(part, std::back_inserter(rows));
   }
   plan.combine(rows);
@@ -201,9 +226,21 @@ Status CheckSelect(const Plan& plan, const std::vector<Bytes>& answers, const st
                                                      wanted == expected.end() ? "none" : Describe(*wanted)));
 }
 
+/// Up to kRangesMax ranges of row ids. They may begin before the first row, and end behind the last.
+std::vector<int64_t> DrawBorders(uint64_t rows, Random& random) {
+  std::set<int64_t> drawn;
+  for (uint64_t left = 2 * random.Below(kRangesMax + 1); left > 0; --left) {
+    drawn.insert(random.Between(-1, static_cast<int64_t>(rows) + 1));
+  }
+  return {drawn.begin(), std::next(drawn.begin(), std::ssize(drawn) / 2 * 2)};
+}
+
 }  // namespace
 
-Query DrawSelect(const Table& table, Random random) {
+Query DrawSelect(const Table& table, uint64_t rows, bool all_columns, Random random) {
+  enum Shape : uint8_t { kAll, kFirst, kTop, kGroups };
+  constexpr Shape kShapes[] = {kAll, kAll, kFirst, kTop, kTop, kGroups, kGroups};
+  const Shape shape = kShapes[random.Below(std::size(kShapes))];
   Plan plan;
   const Zone& zone = kZones[random.Below(std::size(kZones))];
   plan.zone_offset = zone.offset;
@@ -211,21 +248,36 @@ Query DrawSelect(const Table& table, Random random) {
   plan.request.set_time_zone_offset(zone.offset);
   plan.request.set_flags(kSelectFlags);
   if (random.Chance(0.5)) plan.request.set_encode_type(tipb::TypeChunk);
-  if (random.Chance(0.3)) plan.source = random.Chance(0.7) ? Source::kByName : Source::kBySerial;
-  plan.backwards = random.Chance(0.3);
-  plan.overflows = plan.source != Source::kBySerial && random.Chance(0.05);
-  ExpressionDrawer drawer(ColumnsOf(plan.source), zone.offset, random.Split("expressions"));
+  if (all_columns && random.Chance(0.3)) plan.source = random.Chance(0.7) ? Source::kByName : Source::kBySerial;
+  plan.columns = all_columns ? ColumnsOf(plan.source) : std::vector{kCount, kAdded, kId};
+  if (plan.source == Source::kTable) plan.borders = DrawBorders(rows, random);
+  plan.backwards = random.Chance(0.4);
+  plan.overflows = plan.source != Source::kBySerial && shape != kFirst && random.Chance(0.05);
+  ExpressionDrawer drawer(plan.columns, zone.offset, random.Split("expressions"));
   AddScan(plan, table);
-  AddWhere(plan, plan.overflows ? drawer.Overflowing() : drawer.DrawCondition(kExpressionDepth));
-  const uint64_t shape = random.Below(4);
-  if (shape == 1) AddOrderBy(plan, drawer, random);
-  if (shape > 1) AddGroupBy(plan, drawer, random);
+  if (plan.overflows) {
+    AddWhere(plan, drawer.Overflowing());
+  } else if (random.Chance(all_columns ? 0.1 : 0.6)) {  // Most rows pass, so that a lost or repeated one shows.
+    AddWhere(plan, drawer.AtLeast(kId, static_cast<int64_t>(random.Skewed(rows))));
+  } else {
+    AddWhere(plan, drawer.DrawCondition(kExpressionDepth));
+  }
+  if (shape == kFirst) AddLimit(plan, random.Below(kLimitMax + 1));
+  if (shape == kTop) AddOrderBy(plan, random.Below(kLimitMax + 1), drawer, random);
+  if (shape == kGroups) AddGroupBy(plan, drawer, random);
   for (uint32_t offset = 0; offset < plan.types.size(); ++offset) plan.request.add_output_offsets(offset);
   Query query{.computation = {.type = kDagRequestType,
                               .data = plan.request.SerializeAsString(),
-                              .ranges = {table.RangeOf(plan.source)}},
-              .text = fmt::format("{} (UTC{:+} s)", plan.text, zone.offset),
+                              .ranges = {},
+                              .page_rows = shape == kAll ? random.Below(kPageRowsMax) : 0,
+                              .reverse = plan.backwards},
+              .text = fmt::format("{} (UTC{:+} s{})", plan.text, zone.offset, plan.backwards ? ", backwards" : ""),
               .check = {}};
+  for (size_t i = 0; i < plan.borders.size(); i += 2) {
+    query.computation.ranges.push_back({table.RowKey(plan.borders[i]), table.RowKey(plan.borders[i + 1])});
+    query.text += fmt::format(" [{}, {})", plan.borders[i], plan.borders[i + 1]);
+  }
+  if (plan.borders.empty()) query.computation.ranges = {table.RangeOf(plan.source)};
   query.check = std::bind_front(&CheckSelect, std::move(plan));
   return query;
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "runtime/base/assert.h"
-#include "workloads/txn/table_row.h"
 
 namespace orrery::sql {
 namespace {
@@ -118,14 +117,13 @@ std::vector<Column> ColumnsOf(Source source) {
   return {kId, kCount, kSerial, kWeight, kPrice, kName, kMade, kSeen, kSpan, kNotes, kAdded};
 }
 
-std::vector<Row> Project(const std::vector<Row>& rows, Source source) {
-  const std::vector<Column> columns = ColumnsOf(source);
+std::vector<Row> Project(const std::vector<Row>& rows, Source source, const std::vector<Column>& columns) {
   std::vector<Row> projected;
   for (const Row& row : rows) {
     Row& part = projected.emplace_back();
     for (const Column column : columns) part.push_back(row[column]);
   }
-  std::ranges::sort(projected);
+  if (source != Source::kTable) std::ranges::sort(projected);
   return projected;
 }
 
@@ -160,7 +158,7 @@ Bytes Table::PrefixOf(Source source) const {
 }
 
 Bytes Table::RowKey(int64_t row_id) const {
-  return TableRowKey(id_, row_id);
+  return PrefixOf(Source::kTable) + OrderedNumber(row_id);
 }
 
 Computation::Range Table::RangeOf(Source source) const {

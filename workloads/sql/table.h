@@ -25,8 +25,8 @@ const char* NameOf(Column column);
 tipb::ColumnInfo InfoOf(Column column);
 /// What a scan of `source` returns. Its rows are in the order of these columns.
 std::vector<Column> ColumnsOf(Source source);
-/// `rows` of the table as a forward scan of `source` returns them.
-std::vector<Row> Project(const std::vector<Row>& rows, Source source);
+/// `rows` of the table as a forward scan of `source` returns these columns. An index returns all of its own.
+std::vector<Row> Project(const std::vector<Row>& rows, Source source, const std::vector<Column>& columns);
 
 /// Null, or a value that is small enough for the arithmetic of Cell.
 Cell DrawCell(Type type, Random& random);
