@@ -22,7 +22,7 @@ orrery_library(orrery_workloads
           admin/v1_routing.cc
           access/access_workload.cc access/open_streams.cc access/revocation_rounds.cc access/tenant_requests.cc access/tenants.cc
           requests/admin_requests.cc requests/episode.cc requests/episode_runner.cc requests/grant_model.cc
-          requests/message_fields.cc requests/message_filler.cc
+          requests/granted_areas.cc requests/message_fields.cc
           requests/modelled_methods.cc requests/raw_model.cc requests/region_channel.cc
           requests/request_generator.cc requests/requests_workload.cc requests/response_check.cc requests/txn_model.cc
           requests/txn_model_ends.cc requests/txn_model_locks.cc requests/txn_model_reads.cc

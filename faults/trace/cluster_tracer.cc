@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "api/keys.h"
 #include "api/protocol/request_observer.h"
 #include "client/request_text.h"
 #include "faults/invariants/late_request_invariant.h"
@@ -198,7 +199,12 @@ class ClusterTracer::State::StoreTracer final : public StoreObserver, public Req
 };
 
 ClusterTracer::ClusterTracer(sim::World& world, ViolationSink report)
-    : state_(std::make_unique<State>(world, std::move(report))) {}
+    : state_(std::make_unique<State>(world, std::move(report))) {
+  // Generated requests exempt their keys by a range deletion, which most grants of the access workload do not allow.
+  const Bytes tenants = Bytes(VersionAudit::kUncoordinatedPrefix) + "tenant";
+  state_->audit.Exempt(RowKey(KeyMode::kTransactional, Keyspace(), tenants),
+                       RowKey(KeyMode::kTransactional, Keyspace(), tenants + '\xff'));
+}
 ClusterTracer::~ClusterTracer() = default;
 
 void ClusterTracer::ExemptAllKeys() {

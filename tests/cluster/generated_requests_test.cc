@@ -156,6 +156,7 @@ EpisodePlan PlanOfEpisode(uint32_t number, Random& random) {
                    .single_store = true};
   if (plan.area.v2 && random.Chance(0.7)) plan.area.keyspace.id = 1 + number;
   plan.independent_locks = random.Chance(0.1);
+  plan.splits = random.Chance(0.08);
   return plan;
 }
 
@@ -175,6 +176,7 @@ void RunEpisodes(bool grpc, uint32_t episodes, RequestCoverage& coverage) {
     }
   });
   CHECK(store.ProbeCount("workload.requests.episode_completed") >= episodes * 9 / 10);
+  CHECK(store.ProbeCount("workload.requests.at_region_borders") > 0);
 }
 
 TEST_CASE("Generated requests: a store answers as the models do, natively and over gRPC") {

@@ -224,7 +224,12 @@ Status SendAdminRequest(WorkloadClient& client, RpcMethod method, Random random,
   if (!reply.answered && (IsRetryable(code) || code == StatusCode::kUnknownOutcome))
     return DeadlinePassed(reply.status);
   const Result<Bytes> answer = std::move(reply).ToResult();
-  const bool fits = answer.ok() ? how.accepts != nullptr && how.accepts(*answer) : !answer.status().message().empty();
+  // A request without arguments cannot be wrong, and an error is no answer to it.
+  if (!answer.ok() && how.request == NoArguments && answer.code() != StatusCode::kInvalidArgument) {
+    return answer.code() == StatusCode::kVersionMismatch ? answer.status() : DeadlinePassed(answer.status());
+  }
+  const bool is_clear_error = how.request != NoArguments && !answer.status().message().empty();
+  const bool fits = answer.ok() ? how.accepts != nullptr && how.accepts(*answer) : is_clear_error;
   if (fits) {
     ORRERY_PROBE(client.runtime.probes, "workload.requests.admin_answered");
     return Status::Ok();

@@ -11,8 +11,9 @@ namespace orrery {
 std::vector<RpcMethod> GeneratedAdminMethods();
 
 /// Sends one generated request that changes nothing: it only reads, or names a store or region that does not exist. No
-/// model predicts the answer. Ok if it is well-formed or a clear error, else kCorruption; kTimeout if there is none.
-/// Suspends. Requires: one of GeneratedAdminMethods(), and a client with `observer`, `pd` and `rpc`.
+/// model predicts the answer. Ok if it is well-formed, or a clear error about the arguments; else kCorruption. kTimeout
+/// if there is none. kVersionMismatch: the store does not know the method. Suspends. Requires: one of
+/// GeneratedAdminMethods(), and a client with `observer`, `pd` and `rpc`.
 Status SendAdminRequest(WorkloadClient& client, RpcMethod method, Random random, Deadline deadline);
 
 }  // namespace orrery

@@ -28,11 +28,23 @@ using google::protobuf::Message;
 constexpr Duration kTimestampGap = milliseconds(3);
 constexpr uint32_t kTimestampsPerBatch = 2 * RequestVocabulary::kTimestampsPerTransaction;
 constexpr double kRepeatShare = 0.08;
-constexpr double kForbiddenShare = 0.2;
+constexpr double kBorderShare = 0.3;
+/// In these episodes all requests are about the same key, or the same two.
+constexpr double kFewKeysShare = 0.4;
+constexpr Duration kSplitPoll = milliseconds(20);
 
 /// What precedes the user key in requests. The network adds it to transactional keys where a protocol needs it.
 Bytes FrontOf(const EpisodeArea& area) {
   return area.mode == KeyMode::kRaw && area.v2 ? PlainKey(area.mode, area.keyspace, "") : Bytes();
+}
+
+/// In a keyspace of its own, all of that.
+KeySpan RowsOfArea(const EpisodeArea& area) {
+  if (area.keyspace == Keyspace()) {
+    return {RowKey(area.mode, area.keyspace, area.prefix),
+            RowKey(area.mode, area.keyspace, SpanOfPrefix(area.prefix).end)};
+  }
+  return {RowKey(area.mode, area.keyspace, ""), RowKey(area.mode, Keyspace{area.keyspace.id + 1}, "")};
 }
 
 RequestVocabulary VocabularyOf(const EpisodeArea& area, std::vector<uint64_t> timestamps) {
@@ -42,18 +54,25 @@ RequestVocabulary VocabularyOf(const EpisodeArea& area, std::vector<uint64_t> ti
   const size_t longest = area.mode == KeyMode::kRaw ? kKeyBytesMax : kTxnKeyBytesMax;
   // Row keys encode mode, keyspace and user key in groups of eight bytes.
   const Bytes fills_its_group = padded((area.prefix.size() + 12) / 8 * 8 - 4);
-  RequestVocabulary vocabulary{.keys = {begin + "a", begin + "a" + '\0', fills_its_group, begin + "\xff"},
-                               .boundary_keys = {"", front, padded(longest), padded(longest + 1)},
-                               .begin = begin,
-                               .end = SpanOfPrefix(begin).end,
-                               .boundary_begins = {begin, begin + "a", padded(longest + 1)},
-                               .boundary_ends = {SpanOfPrefix(begin).end, begin + "\xff", padded(longest + 6)},
-                               .timestamps = std::move(timestamps)};
+  RequestVocabulary vocabulary{
+      .keys = {begin + "a", begin + "a" + '\0', fills_its_group, begin + "\xff"},
+      .boundary_keys = {"", front, begin, padded(longest - 1), padded(longest), padded(longest + 1)},
+      .begin = begin,
+      .end = SpanOfPrefix(begin).end,
+      .boundary_begins = {begin, begin + "a", begin + "\xff\xff", padded(longest + 1), padded(longest + 6)},
+      .boundary_ends = {SpanOfPrefix(begin).end, begin + '\0', begin + "\xff", padded(longest + 1),
+                        padded(longest + 6)},
+      .timestamps = std::move(timestamps)};
   if (!front.empty()) vocabulary.boundary_keys.push_back(area.prefix + "without a keyspace");
   if (area.keyspace == Keyspace()) return vocabulary;
   for (const Bytes& unbounded : {Bytes(), front}) {
     vocabulary.boundary_begins.push_back(unbounded);
     vocabulary.boundary_ends.push_back(unbounded);
+  }
+  if (front.empty()) return vocabulary;
+  // A raw range ends with its keyspace. The next one is another episode's.
+  for (const char* key : {"", "\xff"}) {
+    vocabulary.boundary_ends.push_back(PlainKey(area.mode, Keyspace{area.keyspace.id + 1}, key));
   }
   return vocabulary;
 }
@@ -157,9 +176,13 @@ Status Episode::Run() {
   for (auto& [start, keys] : locks_) {
     if (status.ok()) std::erase_if(keys, [&, at = start](const Bytes& key) { return check_.IsSettled(key, at); });
   }
-  if (status.code() == StatusCode::kCorruption) status = UnlessExplained(status);
-  if (status.code() == StatusCode::kCancelled) return Status::Ok();
   if (status.ok()) ORRERY_PROBE(client_.runtime.probes, "workload.requests.episode_completed");
+  if (status.ok() || status.code() == StatusCode::kCancelled) {
+    if (std::ranges::any_of(log_, &Logged::is_for_model)) return Status::Ok();
+    if (status.ok()) return client_.Explain(RefusalCause::kRights, AccessDenied("every request of the episode"));
+  }
+  if (status.code() == StatusCode::kCorruption) status = UnlessExplained(status);
+  if (status.code() == StatusCode::kCancelled) return client_.Skip(std::string(status.message()));
   if (status.code() != StatusCode::kCorruption) return status;
   std::string report = fmt::format("the last of these requests has a wrong response: {}", status.message());
   for (Logged& logged : log_) {
@@ -200,15 +223,20 @@ const ModelledMethod& Episode::DrawMethod(std::optional<StoreMethod> successor) 
 Status Episode::SendAll() {
   const Instant began = client_.runtime.clock.Now();
   const Instant half_time = began + (deadline_.at() - began) / 2;
+  if (plan_.splits) SplitAtBorders();
   ORRERY_ASSIGN_OR_RETURN(std::vector<uint64_t> timestamps, TakeTimestamps());
   RequestVocabulary vocabulary = VocabularyOf(plan_.area, std::move(timestamps));
+  if (random_.Chance(kFewKeysShare)) {
+    std::vector<Bytes>& keys = vocabulary.keys;
+    std::rotate(keys.begin(), keys.begin() + random_.Between(0, std::ssize(keys) - 1), keys.end());
+    keys.resize(1 + random_.Below(2));
+  }
   if (plan_.area.mode == KeyMode::kRaw && random_.Chance(0.5) && HasRawFamilies(client_, deadline_)) {
     ORRERY_PROBE(client_.runtime.probes, "workload.requests.raw_families");
     vocabulary.families = {"default", "lock", "lock", "write"};
   }
   RequestGenerator generator(random_.Split("generator"), std::move(vocabulary));
   if (plan_.area.mode == KeyMode::kTransactional) ORRERY_RETURN_IF_ERROR(ClearRange(generator.vocabulary()));
-  const Bytes forbidden = plan_.granted.empty() ? Bytes() : SpanOfPrefix(plan_.granted).end + "forbidden";
   std::optional<StoreMethod> successor = StoreMethod::kKvPrewrite;
   for (uint32_t i = 0; i < plan_.requests; ++i) {
     if (client_.runtime.clock.Now() >= half_time) return ModelUndefined("its time is up");
@@ -219,15 +247,53 @@ Status Episode::SendAll() {
     if (repeated != nullptr) {
       request->CopyFrom(*repeated->request);
     } else {
-      const bool trespasses =
-          !forbidden.empty() && !ResolvesForeignLocks(method.method) && random_.Chance(kForbiddenShare);
-      generator.Fill(*request, trespasses ? &forbidden : nullptr);
+      generator.Fill(*request, DrawBorders(method));
       if (plan_.independent_locks) MakeLockIndependent(*request);
     }
-    ORRERY_ASSIGN_OR_RETURN(const StoreAnswer answer, Exchange(method, *request));
-    successor = Proceed(method.method, answer, generator, random_);
+    const Result<StoreAnswer> answer = Exchange(method, *request);
+    if (answer.code() == StatusCode::kNoSpace || answer.code() == StatusCode::kVersionMismatch) {
+      const Status unchanged = ReadFinalState(generator.vocabulary());
+      return unchanged.code() == StatusCode::kCorruption ? unchanged : answer.status();
+    }
+    ORRERY_RETURN_IF_ERROR(answer.status());
+    successor = Proceed(method.method, *answer, generator, random_);
   }
   return ReadFinalState(generator.vocabulary());
+}
+
+std::vector<Bytes> Episode::DrawBorders(const ModelledMethod& method) {
+  if (plan_.borders.empty() || ResolvesForeignLocks(method.method) || !random_.Chance(kBorderShare)) return {};
+  // A deletion up to the end of a grant might arrive late, and hit a later episode.
+  const bool deletes_range = method.writes && method.request->FindFieldByName("end_key") != nullptr;
+  std::vector<Bytes> borders;
+  for (const Bytes& border : plan_.borders) {
+    const auto ends_there = [&](const accesspb::Grant& grant) { return SpanOfPrefix(grant.prefix()).end == border; };
+    if (!deletes_range || std::ranges::none_of(*plan_.grants, ends_there))
+      borders.push_back(FrontOf(plan_.area) + border);
+  }
+  return borders;
+}
+
+/// Waits only briefly: the episode is as valid without the split, or while it happens.
+void Episode::SplitAtBorders() {
+  const KeySpan rows = RowsOfArea(plan_.area);
+  const auto holder = [&]() -> Region {
+    for (const auto& [id, region] : client_.observer->regions()) {
+      if (region.Contains(rows.begin)) return region;
+    }
+    return {};
+  };
+  const Instant now = client_.runtime.clock.Now();
+  const Deadline soon = Deadline::After(now, (deadline_.at() - now) / 4);
+  RegionWish wish{.region = holder().id};
+  for (const Bytes& row : {rows.begin, rows.end}) {
+    if (holder().Contains(row) && holder().begin != row) wish.keys.push_back(row);
+  }
+  if (wish.keys.empty() || !client_.pd->ChangeRegion(wish, soon).ok()) return;
+  while (holder().end != rows.end && !soon.PassedAt(client_.runtime.clock.Now())) {
+    client_.runtime.scheduler.SleepFor(kSplitPoll);
+  }
+  if (holder().end == rows.end) ORRERY_PROBE(client_.runtime.probes, "workload.requests.at_region_borders");
 }
 
 /// A range deletion also tells the simulator's audit of versions to leave the range alone. That audit relies on clients
@@ -240,6 +306,7 @@ Status Episode::ClearRange(const RequestVocabulary& vocabulary) {
 }
 
 Status Episode::ReadFinalState(const RequestVocabulary& vocabulary) {
+  if (!is_state_known_) return Status::Ok();
   if (plan_.area.mode == KeyMode::kRaw) {
     kvrpcpb::RawScanRequest scan;
     scan.set_start_key(vocabulary.begin);
@@ -272,34 +339,54 @@ void Episode::NoteLocks(const Message& request) {
   note(dynamic_cast<const kvrpcpb::PessimisticLockRequest*>(&request));
 }
 
-Result<StoreAnswer> Episode::Exchange(const ModelledMethod& method, Message& request) {
+KeySpan Episode::RowsOf(const ModelledMethod& method, const Message& request) const {
   const EpisodeArea& area = plan_.area;
-  NoteLocks(request);
+  KeySpan rows = RowsOfArea(area);
+  if (!plan_.grants || ResolvesForeignLocks(method.method)) return rows;
+  for (const KeyNeed& need : NeedsOf(method, request)) {
+    const size_t front = FrontOf(area).size();
+    rows.begin = std::min(rows.begin, RowKey(area.mode, area.keyspace, need.begin.substr(front)));
+    rows.end = std::max(rows.end, RowKey(area.mode, area.keyspace, need.end.value_or(need.begin).substr(front) + '\0'));
+  }
+  return rows;
+}
+
+Result<StoreAnswer> Episode::Exchange(const ModelledMethod& method, Message& request) {
+  const bool allowed = !plan_.grants || IsWithinGrants(*plan_.grants, FrontOf(plan_.area), method, request);
+  if (allowed) NoteLocks(request);
   Logged& logged = log_.emplace_back(Logged{.method = &method,
                                             .request = CopyOfMessage(request),
                                             .response = NewMessage(method.response),
                                             .rejection = std::nullopt,
                                             .had_unknown_attempt = false});
-  const bool has_keyspace = area.keyspace != Keyspace();
-  RegionChannel::Delivery delivery =
-      channel_.Send(method, request, RowKey(area.mode, area.keyspace, has_keyspace ? "" : area.prefix),
-                    RowKey(area.mode, area.keyspace, has_keyspace ? "\xff" : SpanOfPrefix(area.prefix).end));
+  const KeySpan rows = allowed ? RowsOf(method, request) : RowsOfArea(plan_.area);
+  RegionChannel::Delivery delivery = channel_.Send(method, request, rows.begin, rows.end);
   logged.had_unknown_attempt = delivery.had_unknown_attempt;
   const Status& failure = delivery.answer.status();
   if (failure.code() == StatusCode::kTimeout || failure.code() == StatusCode::kCancelled) return failure;
-  if (failure.code() == StatusCode::kVersionMismatch && method.method == StoreMethod::kRawMutate) {
-    return ModelUndefined("the store is of release 0.1.0");
+  // Stores of release 0.1.0 lack this method.
+  const bool is_too_new = failure.code() == StatusCode::kVersionMismatch && method.method == StoreMethod::kRawMutate;
+  if (is_too_new || (failure.code() == StatusCode::kNoSpace && client_.LacksSpace(failure))) {
+    if (delivery.had_unknown_attempt || WorksInPortions(method, request)) {
+      is_state_known_ = check_.AddUnanswered(method, request).ok();
+    }
+    return failure;
   }
-  if (failure.code() == StatusCode::kNoSpace && client_.LacksSpace(failure)) return ModelUndefined("disks are full");
   if (!failure.ok()) return Status(StatusCode::kCorruption, "it failed with " + failure.ToString());
 
   const StoreAnswer& answer = *delivery.answer;
   logged.response->CopyFrom(*answer.response);
   logged.rejection = answer.rejection;
-  if (!plan_.granted.empty() && !IsWithinGrant(plan_.granted, method, request)) {
-    if (!answer.rejection) return Status(StatusCode::kCorruption, "expected a rejection by access control");
+  const bool denied = answer.rejection && answer.rejection->find(kAccessDenied) != std::string::npos;
+  if (allowed && denied) return Status(StatusCode::kCorruption, "it is within the user's grants");
+  if (!allowed) {
+    // A store may notice first that the request is invalid.
+    if (!denied && !(answer.rejection && check_.IsInvalid(method, request))) {
+      return Status(StatusCode::kCorruption, "expected a rejection by access control");
+    }
     ORRERY_PROBE(client_.runtime.probes, "workload.requests.denied");
   } else {
+    logged.is_for_model = true;
     if (delivery.had_unknown_attempt) ORRERY_RETURN_IF_ERROR(check_.AddUnanswered(method, request));
     ORRERY_RETURN_IF_ERROR(check_.Check(method, request, answer));
     ORRERY_PROBE(client_.runtime.probes, "workload.requests.checked");
@@ -314,8 +401,23 @@ uint64_t Episode::Duplicates() const {
   return client_.observer == nullptr ? 0 : client_.observer->Duplicates();
 }
 
+bool Episode::IsWrongDespiteDuplicates() const {
+  if (!log_.back().is_for_model) return true;
+  ResponseCheck lenient(FrontOf(plan_.area));
+  for (const Logged& logged : log_) {
+    Status status = lenient.AddUnanswered(*logged.method, *logged.request);
+    if (status.ok() && logged.is_for_model) {
+      status = lenient.Check(*logged.method, *logged.request, {CopyOfMessage(*logged.response), logged.rejection});
+    }
+    if (!status.ok()) return status.code() == StatusCode::kCorruption;
+  }
+  return false;
+}
+
 Status Episode::UnlessExplained(const Status& mismatch) {
-  if (Duplicates() != duplicates_before_) return ModelUndefined("the network has delivered a message twice");
+  if (Duplicates() != duplicates_before_ && !IsWrongDespiteDuplicates()) {
+    return ModelUndefined("the network has delivered a message twice");
+  }
   if (first_timestamp_ == 0) return mismatch;
   const Result<Timestamp> now = client_.pd->GetTimestamp(deadline_);
   if (!now.ok()) return DeadlinePassed(now.status());

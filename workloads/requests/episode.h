@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "api/proto/accesspb.pb.h"
+#include "runtime/base/key_span.h"
 #include "workloads/requests/region_channel.h"
 #include "workloads/requests/request_generator.h"
 
@@ -24,8 +26,13 @@ struct EpisodePlan {
   EpisodeArea area;
   uint32_t requests = 16;
   std::optional<StoreMethod> focus = std::nullopt;  ///< A method to send more often.
-  /// If not empty, the client may use only the keys that begin with this, and some requests name others.
-  Bytes granted = {};
+  /// If the client is restricted, its grants in the episode's keyspace.
+  std::optional<std::vector<accesspb::Grant>> grants = std::nullopt;
+  /// User keys at and beside the borders of those grants, which some requests name. The client may write none of them,
+  /// and a range that it may read holds no keys but the episode's.
+  std::vector<Bytes> borders = {};
+  /// It first has its region split at its own borders. Requires a client with `observer`.
+  bool splits = false;
   /// There is only one store. Else UnsafeDestroyRange, which clients send to all of them, is left out.
   bool single_store = false;
   /// Each lock is its own primary, so that garbage collection can resolve whatever a killed client leaves.
@@ -44,7 +51,9 @@ class Episode {
           PossibleLocks& locks);
 
   /// Ok also if it had to stop because the model could not follow. Starts no request once half of its time is used up.
-  /// kCorruption: a wrong response, with the requests that led to it. kTimeout. Suspends.
+  /// An episode without an answer that counts is skipped, or refused if all requests were denied (WorkloadClient).
+  /// kCorruption: a wrong response, with the requests that led to it. kTimeout. kNoSpace and kVersionMismatch: a
+  /// request was refused, and the final state shows that it had no effect. Suspends.
   Status Run();
 
  private:
@@ -53,6 +62,7 @@ class Episode {
   /// All of these suspend. kCancelled ends the episode without a verdict.
   Result<std::vector<uint64_t>> TakeTimestamps();
   Status SendAll();
+  void SplitAtBorders();
   Status ClearRange(const RequestVocabulary& vocabulary);
   Status ReadFinalState(const RequestVocabulary& vocabulary);
   Result<StoreAnswer> Exchange(const ModelledMethod& method, Message& request);
@@ -60,6 +70,11 @@ class Episode {
   Status UnlessExplained(const Status& mismatch);
 
   const ModelledMethod& DrawMethod(std::optional<StoreMethod> successor);
+  std::vector<Bytes> DrawBorders(const ModelledMethod& method);
+  /// The rows that one region must hold to serve a request, which is allowed.
+  KeySpan RowsOf(const ModelledMethod& method, const Message& request) const;
+  /// Whether the log is wrong even if each write was also delivered at other times.
+  bool IsWrongDespiteDuplicates() const;
   void NoteLocks(const Message& request);
   uint64_t Duplicates() const;
 
@@ -72,6 +87,7 @@ class Episode {
   ResponseCheck check_;
   uint64_t duplicates_before_;
   uint64_t first_timestamp_ = 0;
+  bool is_state_known_ = true;  ///< False: a refused request may have been applied in part.
   /// Rendered only for a report.
   struct Logged {
     const ModelledMethod* method;
@@ -79,6 +95,7 @@ class Episode {
     std::unique_ptr<Message> response;
     std::optional<std::string> rejection;
     bool had_unknown_attempt;
+    bool is_for_model = false;  ///< It was allowed and answered.
   };
   std::vector<Logged> log_;
 };

@@ -4,7 +4,8 @@ namespace orrery {
 namespace {
 
 /// Leaves a record on each key that bars a late prewrite or lock. Suspends. kConflict: the transaction has committed on
-/// one of the keys. kCancelled: they lie in several regions. Nothing has changed then.
+/// one of the keys. kCancelled: they lie in several regions. Nothing has changed then. kCorruption: it was
+/// rejected for another reason.
 Status RollBackForGood(RegionChannel& channel, Keyspace keyspace, uint64_t start, const std::set<Bytes>& keys) {
   kvrpcpb::BatchRollbackRequest request;
   request.set_start_version(start);
@@ -14,12 +15,14 @@ Status RollBackForGood(RegionChannel& channel, Keyspace keyspace, uint64_t start
     const Result<StoreAnswer> answer = channel
                                            .Send(ModelledMethodOf(StoreMethod::kKvBatchRollback), request,
                                                  RowKey(KeyMode::kTransactional, keyspace, *keys.begin()),
-                                                 RowKey(KeyMode::kTransactional, keyspace, *keys.rbegin()))
+                                                 RowKey(KeyMode::kTransactional, keyspace, *keys.rbegin()) + '\0')
                                            .answer;
     // Records that old are removed only once no lock of their age is left, and none can be taken.
     if (answer.code() == StatusCode::kNotFound) return Status::Ok();
     ORRERY_RETURN_IF_ERROR(answer.status());
-    if (answer->rejection) return {StatusCode::kConflict, *answer->rejection};
+    if (!answer->rejection) continue;
+    const bool has_committed = answer->rejection->find("is committed at") != std::string::npos;
+    return {has_committed ? StatusCode::kConflict : StatusCode::kCorruption, "a rollback: " + *answer->rejection};
   }
   return Status::Ok();
 }
@@ -31,8 +34,11 @@ Status EpisodeRunner::Run(WorkloadClient& client, const EpisodePlan& plan, Rando
   ORRERY_RETURN_IF_ERROR(RemoveLocks(client, state, random.Split("before"), deadline));
   state.area = plan.area;
   RegionChannel channel(client, state.routes, plan.area, random.Split("channel"), deadline);
-  ORRERY_RETURN_IF_ERROR(Episode(client, channel, plan, random.Split("episode"), deadline, state.locks).Run());
-  return RemoveLocks(client, state, random.Split("after"), deadline);
+  const Status status = Episode(client, channel, plan, random.Split("episode"), deadline, state.locks).Run();
+  if (status.ok() || status.code() == StatusCode::kCancelled) {
+    ORRERY_RETURN_IF_ERROR(RemoveLocks(client, state, random.Split("after"), deadline));
+  }
+  return status;
 }
 
 Status EpisodeRunner::Finish(WorkloadClient& client, Deadline deadline) {

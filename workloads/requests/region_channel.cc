@@ -67,7 +67,7 @@ Bytes RegionChannel::Addressed(Message& request, const Region& region, const Reg
 }
 
 RegionChannel::Delivery RegionChannel::Send(const ModelledMethod& method, Message& request, const Bytes& first_row,
-                                            const Bytes& last_row) {
+                                            const Bytes& end_row) {
   kvrpcpb::Context& context = *MutableContextOf(request);
   context.set_request_source(kGeneratedRequestSource);
   if (area_.v2) context.set_api_version(kvrpcpb::V2);
@@ -79,7 +79,7 @@ RegionChannel::Delivery RegionChannel::Send(const ModelledMethod& method, Messag
     if (!route.ok()) break;
     const Region& region = (*route)->region;
     routes_.known.erase(region.id);  // Until it has answered.
-    if (!region.Contains(last_row)) {
+    if (!region.end.empty() && region.end < end_row) {
       sender_.regions().known().Forget(**route);
       delivery.answer = Status(StatusCode::kCancelled, "a region border divides the keys");
       return delivery;

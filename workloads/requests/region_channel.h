@@ -36,10 +36,10 @@ class RegionChannel {
   /// The references outlive it. Requires: client.rpc is set.
   RegionChannel(WorkloadClient& client, Routes& routes, EpisodeArea area, Random random, Deadline deadline);
 
-  /// To the region that holds all rows of [first_row, last_row]. Sets the routing fields of the request's context. A
+  /// To the region that holds all rows of [first_row, end_row). Sets the routing fields of the request's context. A
   /// read that allows it goes to any replica first.
   Delivery Send(const ModelledMethod& method, google::protobuf::Message& request, const Bytes& first_row,
-                const Bytes& last_row);
+                const Bytes& end_row);
 
  private:
   static Bytes Addressed(google::protobuf::Message& request, const Region& region, const RegionMember& member);

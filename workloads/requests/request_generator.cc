@@ -1,11 +1,11 @@
 #include "workloads/requests/request_generator.h"
 
 #include <google/protobuf/descriptor.h>
+#include <google/protobuf/unknown_field_set.h>
 
 #include <algorithm>
 #include <array>
 
-#include "api/proto/kvrpcpb.pb.h"
 #include "api/timestamp.h"
 #include "runtime/base/assert.h"
 
@@ -18,6 +18,12 @@ constexpr double kBoundaryShares[] = {0, 0, 0, 0.05, 0.05, 0.3};
 constexpr size_t kGeneratedValueSizes[] = {0, 1, 8, 8, 8, 255, 256, 300};
 /// Longer than any run, whatever its clocks do.
 constexpr uint64_t kLastingTtlS = uint64_t{30} * 24 * 3600;
+/// Some messages can contain themselves.
+constexpr int kNestedMessagesMax = 5;
+
+bool NameIsOneOf(std::string_view name, std::initializer_list<std::string_view> names) {
+  return std::ranges::find(names, name) != names.end();
+}
 
 }  // namespace
 
@@ -46,6 +52,14 @@ void RequestGenerator::AnyTransaction() {
   current_ = random_.Below(transactions_.size());
 }
 
+void RequestGenerator::Impose(std::vector<Bytes> keys, uint64_t for_update) {
+  Transaction& transaction = transactions_[current_];
+  transaction.keys = std::move(keys);
+  transaction.for_update = for_update;
+  transaction.pessimistic = for_update != 0;
+  is_imposed_ = true;
+}
+
 void RequestGenerator::Learn(uint64_t timestamp) {
   if (timestamp == 0) return;
   learned_.push_back(timestamp);
@@ -62,26 +76,60 @@ std::vector<Bytes> RequestGenerator::DrawKeys() {
   return keys;
 }
 
-void RequestGenerator::Fill(google::protobuf::Message& request, const Bytes* forbidden) {
-  const google::protobuf::Descriptor& type = *request.GetDescriptor();
-  boundary_share_ = DrawOneOf(random_, kBoundaryShares);
-  reverse_ = type.FindFieldByName("reverse") != nullptr && random_.Chance(0.5);
-  locks_pessimistically_ = &type == kvrpcpb::PessimisticLockRequest::descriptor();
-  keys_ = random_.Chance(0.7) ? current().keys : DrawKeys();
-  forbidden_ = forbidden;
+void RequestGenerator::Fill(google::protobuf::Message& request, std::span<const Bytes> borders,
+                            std::optional<double> boundary_share) {
+  boundary_share_ = boundary_share ? *boundary_share : DrawOneOf(random_, kBoundaryShares);
+  reverse_ = false;
+  locks_pessimistically_ = false;
+  keys_ = is_imposed_ ? vocabulary_.keys : random_.Chance(0.7) ? current().keys : DrawKeys();
+  borders_ = borders;
   FillMessage(request, 0);
 }
 
 void RequestGenerator::FillMessage(google::protobuf::Message& message, size_t index) {
-  FillFields(message, index, [this](const Field& field) { return CountOf(field); });
+  const google::protobuf::Descriptor& type = *message.GetDescriptor();
+  const google::protobuf::Reflection& fields = *message.GetReflection();
+  if (type.FindFieldByName("reverse") != nullptr) reverse_ = random_.Chance(0.5);
+  locks_pessimistically_ |= &type == kvrpcpb::PessimisticLockRequest::descriptor();
+  if (vocabulary_.route && &type == kvrpcpb::Context::descriptor()) message.CopyFrom(*vocabulary_.route);
+  const uint64_t alternative = random_.NextU64();
+  google::protobuf::UnknownFieldSet scalars;  // The wire format is the same for numbers of all types.
+  ++depth_;
+  for (int i = 0; i < type.field_count(); ++i) {
+    const Field& field = *type.field(i);
+    const google::protobuf::OneofDescriptor* oneof = field.real_containing_oneof();
+    if (oneof != nullptr && &field != oneof->field(static_cast<int>(alternative % oneof->field_count()))) continue;
+    for (size_t n = 0, count = CountOf(field); n < count; ++n) {
+      if (field.cpp_type() == Field::CPPTYPE_MESSAGE) {
+        FillMessage(
+            field.is_repeated() ? *fields.AddMessage(&message, &field) : *fields.MutableMessage(&message, &field), n);
+      } else if (field.cpp_type() == Field::CPPTYPE_STRING) {
+        scalars.AddLengthDelimited(field.number(), BytesOf(field, index + n));
+      } else {
+        scalars.AddVarint(field.number(), NumberOf(field, index + n));
+      }
+    }
+  }
+  --depth_;
+  Bytes wire;
+  const bool merged = scalars.SerializeToString(&wire) && message.MergeFromString(wire);
+  ORRERY_ASSERT_THAT(merged, type.full_name());
 }
 
 /// A list that is longer than the request's keys repeats a key.
 size_t RequestGenerator::CountOf(const Field& field) {
   const std::string& name = field.name();
-  if (Skips(field)) return 0;
-  if (!field.is_repeated()) return 1;
-  if (AtBoundary()) return random_.Below(5);
+  if (field.message_type() != nullptr && depth_ == kNestedMessagesMax) return 0;
+  if (Skips(field)) {
+    const bool may_be_forged = vocabulary_.forges || (name == "write_name" && !vocabulary_.boundary_numbers.empty());
+    return may_be_forged && AtBoundary() ? 1 : 0;
+  }
+  if (!field.is_repeated()) return vocabulary_.forges && AtBoundary() ? 0 : 1;
+  if (AtBoundary()) return random_.Below(6);
+  if (const auto named = vocabulary_.numbers.find(name);
+      named != vocabulary_.numbers.end() && field.message_type() != nullptr) {
+    return DrawOneOf(random_, named->second);
+  }
   if (NameIsOneOf(name, {"resolved_locks", "committed_locks", "for_update_ts_constraints"})) {
     return random_.Chance(0.25) ? 1 : 0;
   }
@@ -94,10 +142,14 @@ size_t RequestGenerator::CountOf(const Field& field) {
   return may_mean_region && random_.Chance(0.4) ? 0 : keys_.size();
 }
 
-std::optional<uint64_t> RequestGenerator::NumberOf(const Field& field, size_t index) {
+uint64_t RequestGenerator::NumberOf(const Field& field, size_t index) {
   const std::string& name = field.name();
+  if (const auto named = vocabulary_.numbers.find(name); named != vocabulary_.numbers.end() && !AtBoundary()) {
+    return DrawOneOf(random_, named->second);
+  }
   if (field.cpp_type() == Field::CPPTYPE_ENUM) return EnumOf(field);
   if (field.cpp_type() == Field::CPPTYPE_BOOL) return FlagOf(name) ? 1 : 0;
+  if (!vocabulary_.boundary_numbers.empty() && AtBoundary()) return DrawOneOf(random_, vocabulary_.boundary_numbers);
   if (NameIsOneOf(name, {"start_version", "start_ts", "lock_ts"})) return StartTimestamp(false);
   if (NameIsOneOf(name, {"txn", "resolved_locks", "committed_locks"})) return StartTimestamp(index > 0);
   if (name.ends_with("version") || name.ends_with("_ts") || name == "status") return TimestampOf(name);
@@ -119,7 +171,7 @@ std::optional<uint64_t> RequestGenerator::NumberOf(const Field& field, size_t in
 }
 
 bool RequestGenerator::FlagOf(std::string_view name) {
-  if (name == "reverse") return reverse_ != AtBoundary();
+  if (name == "reverse") return reverse_;
   const bool seldom = NameIsOneOf(name, {"skip_constraint_check", "try_one_pc", "replica_read", "stale_read"});
   return random_.Chance(seldom ? 0.15 : 0.35);
 }
@@ -183,17 +235,23 @@ uint64_t RequestGenerator::LockTtl() {
 
 Bytes RequestGenerator::BytesOf(const Field& field, size_t index) {
   const std::string& name = field.name();
+  if (const auto named = vocabulary_.texts.find(name); named != vocabulary_.texts.end() && !AtBoundary()) {
+    return DrawOneOf(random_, named->second);
+  }
+  if (field.type() == Field::TYPE_STRING && name != "cf") return AtBoundary() ? "text" : "";
   if (name.ends_with("value")) return ValueOf(name);
   if (NameIsOneOf(name, {"start_key", "start", "begin"})) return BoundOf(!reverse_);
-  if (NameIsOneOf(name, {"end_key", "end"})) return BoundOf(reverse_);
-  if (NameIsOneOf(name, {"key", "keys", "primary_key", "primary_lock", "secondaries"})) return KeyOf(name, index);
+  if (NameIsOneOf(name, {"end_key", "end", "range_end"})) return BoundOf(reverse_);
+  if (name.ends_with("key") || name.ends_with("keys") || NameIsOneOf(name, {"primary_lock", "secondaries"})) {
+    return KeyOf(name, index);
+  }
   if (!AtBoundary()) return name == "cf" && random_.Chance(0.5) ? DrawOneOf(random_, vocabulary_.families) : "";
   if (field.type() == Field::TYPE_STRING) return "text";
   return DrawOneOf(random_, std::array<Bytes, 3>{"raft", "\xff\xfe\"\n", Bytes(257, '\x80')});
 }
 
 Bytes RequestGenerator::KeyOf(std::string_view name, size_t index) {
-  if (forbidden_ != nullptr && random_.Chance(0.4)) return *forbidden_;
+  if (!borders_.empty() && random_.Chance(0.4)) return DrawOneOf(random_, borders_);
   if (AtBoundary()) return DrawOneOf(random_, random_.Chance(0.5) ? vocabulary_.boundary_keys : vocabulary_.keys);
   const std::vector<Bytes>& all = current().keys;
   if (name.starts_with("primary")) return all.front();
@@ -201,7 +259,7 @@ Bytes RequestGenerator::KeyOf(std::string_view name, size_t index) {
 }
 
 Bytes RequestGenerator::BoundOf(bool lower) {
-  if (forbidden_ != nullptr && random_.Chance(0.4)) return *forbidden_;
+  if (!borders_.empty() && random_.Chance(lower ? 0.3 : 0.7)) return DrawOneOf(random_, borders_);
   if (AtBoundary() || random_.Chance(0.2)) {
     return DrawOneOf(random_, lower ? vocabulary_.boundary_begins : vocabulary_.boundary_ends);
   }

@@ -3,13 +3,18 @@
 #include <google/protobuf/message.h>
 
 #include <cstdint>
+#include <initializer_list>
+#include <iterator>
+#include <map>
 #include <optional>
+#include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
+#include "api/proto/kvrpcpb.pb.h"
 #include "runtime/base/bytes.h"
 #include "runtime/base/random.h"
-#include "workloads/requests/message_filler.h"
 
 namespace orrery {
 
@@ -32,18 +37,33 @@ struct RequestVocabulary {
   /// least one group.
   std::vector<uint64_t> timestamps;
   std::vector<Bytes> families = {"default"};  ///< Raw column families; at least one.
+
+  // The rest is for requests that no model judges.
+
+  std::optional<kvrpcpb::Context> route = std::nullopt;  ///< The routing fields of every context.
+  /// Other ordinary values for the fields of these names. For a list of messages, its length.
+  std::map<std::string, std::vector<uint64_t>> numbers = {};
+  std::map<std::string, std::vector<Bytes>> texts = {};
+  /// Boundary values for all integers, whatever their role. With any, some contexts also get a write name.
+  std::vector<uint64_t> boundary_numbers = {};
+  bool forges = false;  ///< The routing fields take boundary values too, and any field may be absent.
 };
 
 /// Fills any protobuf request by reflection. A field's name selects its role (key, bound, start timestamp, TTL), and
 /// each field takes an ordinary value of that role or, in some requests, a boundary value: absent, empty, extreme or
-/// inconsistent with the other fields. Fields of an unknown name take the values of their type. The routing fields of a
-/// context stay unset. Does not suspend.
-class RequestGenerator final : public MessageFiller {
+/// inconsistent with the other fields. Fields of an unknown name take the values of their type. Fields are drawn in the
+/// order of their declaration, depth first. Does not suspend.
+class RequestGenerator {
  public:
   RequestGenerator(Random random, RequestVocabulary vocabulary);
 
-  /// Requires: `request` is empty. With `forbidden`, which may be null, some keys and bounds are that one.
-  void Fill(google::protobuf::Message& request, const Bytes* forbidden = nullptr);
+  /// Requires: `request` is empty. Many keys and bounds are taken from `borders`, if there are any.
+  /// `boundary_share` is the probability of a boundary value in each field; by default it is drawn.
+  void Fill(google::protobuf::Message& request, std::span<const Bytes> borders = {},
+            std::optional<double> boundary_share = std::nullopt);
+  /// The current transaction has these keys, the primary first, and is pessimistic unless `for_update` is 0. Each later
+  /// request is about all keys of the vocabulary.
+  void Impose(std::vector<Bytes> keys, uint64_t for_update);
   /// Later requests are about the next transaction, or about any.
   void NextTransaction();
   void AnyTransaction();
@@ -52,10 +72,12 @@ class RequestGenerator final : public MessageFiller {
 
   const RequestVocabulary& vocabulary() const { return vocabulary_; }
 
-  /// Whether Fill leaves that field unset.
+  /// Whether Fill leaves that field unset in requests for a model.
   static bool Skips(const google::protobuf::FieldDescriptor& field);
 
  private:
+  using Field = google::protobuf::FieldDescriptor;
+
   /// What the ordinary requests of one transaction agree on.
   struct Transaction {
     size_t position = 0;      ///< Of its start among the timestamps.
@@ -71,9 +93,9 @@ class RequestGenerator final : public MessageFiller {
   std::vector<Bytes> DrawKeys();
 
   /// `index`: the place of `message` in its list, which selects the key that it is about.
-  void FillMessage(google::protobuf::Message& message, size_t index) override;
+  void FillMessage(google::protobuf::Message& message, size_t index);
   size_t CountOf(const Field& field);
-  std::optional<uint64_t> NumberOf(const Field& field, size_t index) override;
+  uint64_t NumberOf(const Field& field, size_t index);
   bool FlagOf(std::string_view name);
   uint64_t EnumOf(const Field& field);
   uint64_t StartTimestamp(bool of_any);
@@ -81,7 +103,7 @@ class RequestGenerator final : public MessageFiller {
   /// One of the `span` timestamps that follow the current transaction's start, as far as there are any.
   uint64_t AfterStart(size_t span);
   uint64_t LockTtl();
-  Bytes BytesOf(const Field& field, size_t index) override;
+  Bytes BytesOf(const Field& field, size_t index);
   Bytes KeyOf(std::string_view name, size_t index);
   Bytes BoundOf(bool lower);
   Bytes ValueOf(std::string_view name);
@@ -90,6 +112,7 @@ class RequestGenerator final : public MessageFiller {
   RequestVocabulary vocabulary_;
   std::vector<Transaction> transactions_;
   size_t current_ = 0;
+  bool is_imposed_ = false;
   std::vector<uint64_t> learned_;
   std::vector<Bytes> values_ = {""};  ///< All that were drawn.
 
@@ -98,8 +121,15 @@ class RequestGenerator final : public MessageFiller {
   bool reverse_ = false;
   bool locks_pessimistically_ = false;
   std::vector<Bytes> keys_;
-  const Bytes* forbidden_ = nullptr;
+  std::span<const Bytes> borders_;
+  int depth_ = 0;  ///< How many messages are being filled, one within the other.
 };
+
+/// One element, drawn evenly. Requires: there is one.
+template <class Values>
+auto DrawOneOf(Random& random, const Values& values) {
+  return *std::next(std::begin(values), static_cast<ptrdiff_t>(random.Below(std::size(values))));
+}
 
 inline uint64_t DrawNumberOf(Random& random, std::initializer_list<uint64_t> values) {
   return DrawOneOf(random, values);

@@ -11,6 +11,7 @@ constexpr OperationKind kRequestsMix[] = {OperationKind::kTransact, OperationKin
                                           OperationKind::kTransact, OperationKind::kPut,      OperationKind::kPut,
                                           OperationKind::kInspect};
 constexpr int kAdminRequestsPerOperation = 4;
+constexpr double kOwnRegionShare = 0.04;
 /// The upper half of the keyspaces is for episodes, in one block for each of a few key prefixes.
 constexpr uint32_t kFirstEpisodeKeyspace = uint32_t{1} << 23;
 constexpr uint32_t kKeyspacesPerBlock = uint32_t{1} << 16;
@@ -36,7 +37,9 @@ EpisodeArea RequestsWorkload::DrawArea(Step& step) const {
 
 Status RequestsWorkload::Perform(Step& step) {
   if (step.operation.kind != OperationKind::kInspect) {
-    const EpisodePlan plan{.area = DrawArea(step), .requests = static_cast<uint32_t>(step.draw.Between(8, 24))};
+    const EpisodePlan plan{.area = DrawArea(step),
+                           .requests = static_cast<uint32_t>(step.draw.Between(8, 24)),
+                           .splits = step.draw.Chance(kOwnRegionShare)};
     return episodes_.Run(step.client, plan, step.draw.Split("episode"), step.deadline);
   }
   // One answer is enough: some requests go to a single store, which may be down.
@@ -45,7 +48,7 @@ Status RequestsWorkload::Perform(Step& step) {
     const RpcMethod method = DrawOneOf(step.draw, GeneratedAdminMethods());
     const Status status = SendAdminRequest(step.client, method, step.draw.Split(step.draw.NextU64()), step.deadline);
     if (status.code() == StatusCode::kCorruption) return status;
-    if (status.ok()) best = status;
+    if (!best.ok()) best = status;
   }
   return best;
 }

@@ -19,14 +19,6 @@ void AddIfNew(Value value, std::vector<Value>& values) {
   if (std::ranges::find(values, value) == values.end()) values.push_back(std::move(value));
 }
 
-/// The store works through a range or a whole region in portions, and may stop after any.
-bool WorksInPortions(const ModelledMethod& method, const Message& request) {
-  if (method.method == StoreMethod::kKvResolveLock || method.method == StoreMethod::kKvPessimisticRollback) {
-    return request.GetReflection()->FieldSize(request, method.request->FindFieldByName("keys")) == 0;
-  }
-  return method.writes && method.request->FindFieldByName("end_key") != nullptr;
-}
-
 bool LetsStoreChooseCommit(StoreMethod method, const Message& request) {
   if (method != StoreMethod::kKvPrewrite) return false;
   const auto& prewrite = dynamic_cast<const kvrpcpb::PrewriteRequest&>(request);
@@ -34,6 +26,13 @@ bool LetsStoreChooseCommit(StoreMethod method, const Message& request) {
 }
 
 }  // namespace
+
+bool WorksInPortions(const ModelledMethod& method, const Message& request) {
+  if (method.method == StoreMethod::kKvResolveLock || method.method == StoreMethod::kKvPessimisticRollback) {
+    return request.GetReflection()->FieldSize(request, method.request->FindFieldByName("keys")) == 0;
+  }
+  return method.writes && method.request->FindFieldByName("end_key") != nullptr;
+}
 
 StoreAnswer StoreAnswer::Of(std::unique_ptr<Message> response) {
   StoreAnswer answer{.response = std::move(response)};
@@ -122,6 +121,14 @@ Status ResponseCheck::Check(const ModelledMethod& method, const Message& request
   std::string words;
   for (const std::string& alternative : alternatives) words += (words.empty() ? "expected " : " or ") + alternative;
   return {StatusCode::kCorruption, words};
+}
+
+bool ResponseCheck::IsInvalid(const ModelledMethod& method, const Message& request) const {
+  State state = states_.front();
+  const std::unique_ptr<Message> unseen = NewMessage(method.response);
+  const std::unique_ptr<Message> expected = NewMessage(method.response);
+  return state.Apply(method, {.request = request, .seen = *unseen, .expected = *expected}).code() ==
+         StatusCode::kInvalidArgument;
 }
 
 bool ResponseCheck::IsSettled(const Bytes& key, uint64_t start) const {

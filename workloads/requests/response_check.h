@@ -22,6 +22,9 @@ struct StoreAnswer {
   std::string ToString() const;
 };
 
+/// Whether the store works through a range or a whole region in portions, and may stop after any.
+bool WorksInPortions(const ModelledMethod& method, const google::protobuf::Message& request);
+
 /// Compares the answers to one client's consecutive requests with the reference models. A request whose answer was lost
 /// may take effect at any later time, so the check keeps every state that is still possible. Does not suspend.
 class ResponseCheck {
@@ -35,6 +38,8 @@ class ResponseCheck {
   /// undefined from here on, or too many are possible. An error leaves the states as they were.
   Status Check(const ModelledMethod& method, const google::protobuf::Message& request, const StoreAnswer& answer);
 
+  /// Whether the model rejects the request.
+  bool IsInvalid(const ModelledMethod& method, const google::protobuf::Message& request) const;
   /// TxnModel::IsSettled, in every possible state.
   bool IsSettled(const Bytes& key, uint64_t start) const;
   size_t possible_states() const { return states_.size(); }

@@ -65,16 +65,37 @@ TEST_CASE_FIXTURE(CheckedExchanges, "ResponseCheck: a store's commit timestamp l
   CHECK(Check(StoreMethod::kKvBatchRollback, "keys: 'a' start_version: 10", "") == kWrongResponse);
 }
 
-TEST_CASE("IsWithinGrant: every key and bound counts") {
-  const auto within = [](StoreMethod method, const std::string& request) {
+TEST_CASE_FIXTURE(CheckedExchanges,
+                  "ResponseCheck: a missing pair, lock or record is reported, and so is an extra one") {
+  CHECK(Check(StoreMethod::kRawPut, "key: 'a' value: '1'", "") == kAgrees);
+  CHECK(Check(StoreMethod::kRawScan, "limit: 9", "") == kWrongResponse);
+  CHECK(Check(StoreMethod::kRawScan, "limit: 9", "kvs { key: 'a' value: '1' } kvs { key: 'b' }") == kWrongResponse);
+  const std::string lock = "locks { key: 'a' primary_lock: 'a' lock_version: 10 }";
+  CHECK(Check(StoreMethod::kKvScanLock, "max_version: 20", lock) == kWrongResponse);
+  CHECK(Check(StoreMethod::kKvPrewrite, "mutations { key: 'a' } primary_lock: 'a' start_version: 10", "") == kAgrees);
+  CHECK(Check(StoreMethod::kKvScanLock, "max_version: 20", "") == kWrongResponse);
+  CHECK(Check(StoreMethod::kKvScanLock, "max_version: 20", lock) == kAgrees);
+  CHECK(Check(StoreMethod::kKvBatchRollback, "keys: 'a' start_version: 10", "") == kAgrees);
+  CHECK(Check(StoreMethod::kMvccGetByKey, "key: 'a'", "info {}") == kWrongResponse);
+}
+
+TEST_CASE("IsWithinGrants: every key and bound counts, with its permission and mode") {
+  const std::vector grants = {PrefixGrant(accesspb::WRITE, accesspb::ALL_MODES, "t/"),
+                              PrefixGrant(accesspb::READ, accesspb::RAW, "t/"),
+                              PrefixGrant(accesspb::READ, accesspb::ALL_MODES, "t0")};
+  const auto within = [&](StoreMethod method, const std::string& request) {
     const ModelledMethod& how = ModelledMethodOf(method);
-    return IsWithinGrant("t/", how, *MessageFromText(how.request, request));
+    return IsWithinGrants(grants, "", how, *MessageFromText(how.request, request));
   };
   CHECK(within(StoreMethod::kKvPrewrite, "mutations { key: 't/a' } primary_lock: 't/a'"));
+  CHECK_FALSE(within(StoreMethod::kKvPrewrite, "mutations { key: 't/a' op: Insert } primary_lock: 't/a'"));
   CHECK_FALSE(within(StoreMethod::kKvPrewrite, "mutations { key: 't/a' } primary_lock: 't/a' secondaries: 'u'"));
-  CHECK(within(StoreMethod::kRawBatchScan, "ranges { start_key: 't0' end_key: 't/' } reverse: true"));
+  CHECK(within(StoreMethod::kRawBatchScan, "ranges { start_key: 't1' end_key: 't/' } reverse: true"));
+  CHECK_FALSE(within(StoreMethod::kRawScan, "start_key: 't/' end_key: 't10'"));
   CHECK_FALSE(
       within(StoreMethod::kRawBatchScan, "ranges { start_key: 't/' end_key: 't0' } ranges { start_key: 't/' }"));
+  CHECK(within(StoreMethod::kRawDeleteRange, "start_key: 't/' end_key: 't0'"));
+  CHECK_FALSE(within(StoreMethod::kKvDeleteRange, "start_key: 't/' end_key: 't0'"));
 }
 
 }  // namespace

@@ -35,6 +35,8 @@ constexpr double kWholeRegionShare = 0.3;
 constexpr double kTinyKvShare = 0.3;
 /// Of the requests to a store that did not answer the last one.
 constexpr double kForwardedShare = 0.5;
+/// Of the generated requests to a store that did, so that their boundary values are forwarded too.
+constexpr double kGeneratedForwardedShare = 0.15;
 
 bool HasTinyKvAlias(StoreMethod method) {
   constexpr StoreMethod kAliased[] = {
@@ -129,12 +131,14 @@ GrpcLine& TikvNetwork::LineTo(const std::string& address, const std::string& for
   return *line;
 }
 
-NodeId TikvNetwork::FirstHopTo(NodeId store, uint64_t request) {
-  Random draw = random_.Split("forward").Split(request);
-  if (!answers_.contains(store) || answers_.at(store) || !draw.Chance(kForwardedShare)) return store;
+NodeId TikvNetwork::FirstHopTo(NodeId store, const RpcRequestFrame& request) {
+  Random draw = random_.Split("forward").Split(request.id.sequence);
+  const bool is_silent = answers_.contains(store) && !answers_.at(store);
+  const bool is_generated = request.payload.find(kGeneratedRequestSource) != ByteView::npos;
+  if (!draw.Chance(is_silent ? kForwardedShare : is_generated ? kGeneratedForwardedShare : 0)) return store;
   std::vector<NodeId> others;
   for (const auto& [other, answers] : answers_) {
-    if (answers) others.push_back(other);
+    if (answers && other != store) others.push_back(other);
   }
   return others.empty() ? store : others[draw.Below(others.size())];
 }
@@ -155,10 +159,11 @@ void TikvNetwork::AskStore(Endpoint to, const RpcRequestFrame& request, Deadline
     asked = all.SerializeAsString();
   }
   if (v2) asked = ToApiV2(method, keyspace, asked);
-  const NodeId hop = last_hop_ = FirstHopTo(to.node, request.id.sequence);
+  const NodeId hop = last_hop_ = FirstHopTo(to.node, request);
   const auto done = [this, to, hop, id = request.id, &method, batched, transactional, v2,
                      keyspace](Result<Bytes> answer) {
-    if (hop == to.node) answers_[hop] = answer.ok();
+    // A store that failed to forward to a healthy one is not asked to do so again, until it has answered.
+    if (hop == to.node || (!answer.ok() && answers_[to.node])) answers_[hop] = answer.ok();
     if (hop != to.node && answer.ok()) ORRERY_PROBE(runtime_.probes, "tikv.forwarded_request_answered");
     if (answer.ok() && batched) answer = FromBatched(method, *answer);
     if (answer.ok() && transactional)

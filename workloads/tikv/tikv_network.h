@@ -55,8 +55,8 @@ class TikvNetwork final : public Network {
   /// The last of `count` timestamps that a message told. Asserts that there are so many, and all behind `after`.
   Timestamp Hear(const pdpb::Timestamp& told, uint32_t count, Timestamp after);
   GrpcLine& LineTo(const std::string& address, const std::string& forwarded_host = "");
-  /// `store`, or one that may forward to it while it does not answer, as TiKV's Go client chooses.
-  NodeId FirstHopTo(NodeId store, uint64_t request);
+  /// `store`, or one that may forward to it. As with TiKV's Go client, that is mostly while it does not answer.
+  NodeId FirstHopTo(NodeId store, const RpcRequestFrame& request);
   /// As if `from` had answered by our own protocol.
   void Answer(Endpoint from, RpcCallId id, const Result<Bytes>& answer);
 

@@ -6,7 +6,8 @@
 #include "runtime/fiber/scheduler.h"
 #include "tests/cluster/tikv/tikv_scene.h"
 #include "txn/coprocessor/testing/recorded.h"
-#include "workloads/requests/message_filler.h"
+#include "workloads/requests/modelled_methods.h"
+#include "workloads/requests/request_generator.h"
 
 // Every method of the protocol gets well-formed requests that make little sense: each is answered, and no store ends.
 // Random bytes would hardly get past the parser, so requests are drawn from their types. Other seeds:
@@ -20,10 +21,9 @@ namespace pb = google::protobuf;
 
 constexpr int kRounds = 60;
 constexpr int kRequestsInRound = 100;
-constexpr int kDepthMax = 4;
 
 /// Fills in messages with few different keys and timestamps, so that requests meet, and with the limits of numbers.
-class RequestDraw final : public MessageFiller {
+class RequestDraw {
  public:
   explicit RequestDraw(uint64_t seed) : random_(seed), recorded_(cop::ReadRecorded()) {}
 
@@ -40,86 +40,51 @@ class RequestDraw final : public MessageFiller {
   }
 
   std::unique_ptr<pb::Message> Draw(const pb::Descriptor* type) {
-    std::unique_ptr<pb::Message> request(pb::MessageFactory::generated_factory()->GetPrototype(type)->New());
-    v2_ = random_.Chance(0.2);
-    oddness_ = Any(std::array{0.0, 0.05, 0.4});
-    FillMessage(*request, 0);
+    const bool v2 = random_.Chance(0.2);
+    region_.set_api_version(v2 ? kvrpcpb::V2 : kvrpcpb::V1);
+    std::vector<Bytes> keys = {"a", "b", "c", Bytes("t\x80\0\0\0\0\0\0\1_r\x80\0\0\0\0\0\0\1", 19), "u"};
+    const Bytes key = Any(keys);
+    for (Bytes& each : keys) each = v2 ? PlainKey(mode_, Keyspace(), each) : each;
+    const std::vector<Bytes> odd = {"",
+                                    Bytes(1, '\0'),
+                                    Bytes(9, '\xff'),
+                                    Bytes(5000, 'k'),
+                                    Memcomparable(key),
+                                    RowKey(mode_, Keyspace(), key),
+                                    PlainKey(mode_, Keyspace{kKeyspaceMax}, key),
+                                    PlainKey(mode_, Keyspace{1}, ""),
+                                    Bytes(1, static_cast<char>(mode_))};
+    const std::vector<Bytes> names = {"", "", "", "", "lock", "DEFAULT", "gc_worker"};
+    const RequestVocabulary vocabulary{
+        .keys = keys,
+        .boundary_keys = odd,
+        .begin = keys.front(),
+        .end = keys.back(),
+        .boundary_begins = odd,
+        .boundary_ends = odd,
+        .timestamps = {now_ - Any(std::array{2, 3}), now_ - 1, now_},
+        .route = region_,
+        .numbers = {{"tp", {103, 104}}, {"cluster_id", {0}}, {"ttl", {0, 1, 5}}, {"ttls", {0, 1, 5}}},
+        .texts = {{"data", {Any(recorded_).data}},
+                  {"cf", names},
+                  {"name", names},
+                  {"service_id", names},
+                  {"barrier_id", names}},
+        .boundary_numbers = {0, 1, kKeyspaceMax, kKeyspaceMax + 1, INT32_MAX, UINT32_MAX, INT64_MAX / 1000, INT64_MAX,
+                             uint64_t{1} << 63, UINT64_MAX - 1, UINT64_MAX},
+        .forges = true};
+    std::unique_ptr<pb::Message> request = NewMessage(type);
+    RequestGenerator generator(Random(random_.NextU64()), vocabulary);
+    generator.Fill(*request, {}, Any(std::array{0.0, 0.05, 0.3}));
     return request;
   }
 
  private:
-  bool Odd() { return random_.Chance(oddness_); }
-
-  uint64_t Number(const std::string& name) {
-    constexpr uint64_t kLimits[] = {0,
-                                    1,
-                                    kKeyspaceMax,
-                                    kKeyspaceMax + 1,
-                                    INT32_MAX,
-                                    UINT32_MAX,
-                                    INT64_MAX / 1000,
-                                    INT64_MAX,
-                                    uint64_t{1} << 63,
-                                    UINT64_MAX - 1,
-                                    UINT64_MAX};
-    if (Odd()) return Any(kLimits);
-    if (name.ends_with("_ts") || name.ends_with("version") || name == "txn" || name == "status")
-      return now_ - random_.Below(4);
-    if (name == "tp") return 103 + random_.Below(2);
-    return name == "cluster_id" ? 0 : random_.Below(6);
-  }
-
-  Bytes BytesOf(const Field& field, size_t /*index*/) override {
-    if (field.type() == pb::FieldDescriptor::TYPE_STRING || field.name() == "cf")
-      return Odd() ? Any(std::array{"lock", "DEFAULT", "gc_worker"}) : "";
-    if (field.name() == "data") return Any(recorded_).data;
-    const Bytes row = Bytes("t\x80\0\0\0\0\0\0\1_r\x80\0\0\0\0\0\0\1", 19);
-    const Bytes key = Any(std::array<Bytes, 5>{"a", "b", "c", row, "u"});
-    if (!Odd()) return v2_ ? PlainKey(mode_, Keyspace(), key) : key;
-    return Any(std::array<Bytes, 9>{"", Bytes(1, '\0'), Bytes(9, '\xff'), Bytes(5000, 'k'), Memcomparable(key),
-                                    RowKey(mode_, Keyspace(), key), PlainKey(mode_, Keyspace{kKeyspaceMax}, key),
-                                    PlainKey(mode_, Keyspace{1}, ""), Bytes(1, static_cast<char>(mode_))});
-  }
-
-  void FillMessage(pb::Message& message, size_t index) override {
-    const pb::Descriptor& type = *message.GetDescriptor();
-    const bool is_context = &type == kvrpcpb::Context::descriptor();
-    if (is_context) {
-      region_.set_api_version(v2_ ? kvrpcpb::V2 : kvrpcpb::V1);
-      message.CopyFrom(region_);
-    }
-    const bool has_oneof = type.real_oneof_decl_count() > 0;
-    const Field* const only = has_oneof ? type.field(static_cast<int>(random_.Below(type.field_count()))) : nullptr;
-    // Lists that belong together are mostly of one length.
-    const uint64_t repeats = has_oneof ? 1 : 1 + random_.Below(3);
-    const auto draw_count = [&](const Field& field) -> size_t {
-      if (has_oneof) return &field == only ? 1 : 0;
-      if (Odd() != is_context) return 0;
-      return !field.is_repeated() ? 1 : Odd() ? random_.Below(5) : repeats;
-    };
-    const bool is_deepest = depth_++ == kDepthMax;
-    FillFields(message, index, [&](const Field& field) -> size_t {
-      const size_t count = draw_count(field);
-      return is_deepest && field.cpp_type() == Field::CPPTYPE_MESSAGE ? 0 : count;
-    });
-    --depth_;
-  }
-
-  std::optional<uint64_t> NumberOf(const Field& field, size_t /*index*/) override {
-    if (field.cpp_type() == Field::CPPTYPE_BOOL) return random_.Chance(0.3) ? 1 : 0;
-    if (field.cpp_type() != Field::CPPTYPE_ENUM) return Number(field.name());
-    if (random_.Chance(0.5)) return std::nullopt;
-    return random_.Below(field.enum_type()->value_count() + 1);
-  }
-
   Random random_;
   std::vector<cop::Recorded> recorded_;
   kvrpcpb::Context region_;
   uint64_t now_ = 0;
   KeyMode mode_ = KeyMode::kRaw;
-  bool v2_ = false;
-  double oddness_ = 0;
-  int depth_ = 0;  ///< How many messages are being filled, one within the other.
 };
 
 std::vector<const pb::MethodDescriptor*> MethodsOf(const std::vector<std::string>& services) {

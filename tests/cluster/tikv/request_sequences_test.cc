@@ -10,9 +10,12 @@
 #include "api/proto/tikvpb.pb.h"
 #include "api/protocol/http/http_fetch.h"
 #include "api/region.h"
-#include "tests/cluster/tikv/request_filler.h"
+#include "api/timestamp.h"
+#include "api/txn_key.h"
 #include "tests/cluster/tikv/routing_client.h"
 #include "txn/coprocessor/testing/recorded.h"
+#include "workloads/requests/modelled_methods.h"
+#include "workloads/requests/request_generator.h"
 
 // Concurrent clients run transactions in several keyspaces, abandon some, and mix in every gRPC method that the cluster
 // serves, with boundary values. Then background jobs run, and all stores restart. Properties:
@@ -32,6 +35,20 @@ constexpr std::array kSequenceKeyspaces = {Keyspace{0}, Keyspace{1}, Keyspace{kK
 std::vector<Bytes> SequenceKeys() {
   return {Bytes(1, '\0'), "a", "abcd", "\xff\xfe", Bytes(kKeyBytesMax, 'k')};
 }
+
+/// The names under which requests hold back garbage collection. The generator has the last two among its own.
+std::vector<Bytes> ServiceNames() {
+  return {"backup", "gc_worker", Bytes(1, '\0'), Bytes(256, 'n'), "\xff\xfe\"\n", "raft"};
+}
+
+/// What consecutive requests have in common, so that they form a valid transaction.
+struct RequestSubject {
+  Keyspace keyspace;
+  bool v2 = false;          ///< Required for any keyspace but the default one.
+  std::vector<Bytes> keys;  ///< Without prefixes. The first is the primary.
+  uint64_t start = 0;
+  uint64_t for_update = 0;  ///< Zero: optimistic.
+};
 
 /// A gRPC method, or one command of BatchCommands.
 struct ServedMethod {
@@ -69,10 +86,6 @@ std::map<std::string, ServedMethod> ListServedMethods(RoutingClient& client) {
     methods.emplace(batch.command->full_name(), batch);
   }
   return methods;
-}
-
-std::unique_ptr<pb::Message> NewMessageOfType(const pb::Descriptor* type) {
-  return std::unique_ptr<pb::Message>(pb::MessageFactory::generated_factory()->GetPrototype(type)->New());
 }
 
 bool HasAnyErrorField(const pb::Message& message) {
@@ -162,36 +175,80 @@ class SequenceRun {
     }
   }
 
-  RequestFiller::Options Route(RoutingClient& client, const ServedMethod& served, const RequestSubject& subject,
-                               const Bytes& key) {
-    RequestFiller::Options options;
-    options.subject = subject;
-    options.for_pd = served.at_pd;
-    if (served.Path().starts_with("/schedulerpb")) {  // Only for transactional clients of API V1.
-      options.subject.v2 = false;
-      options.subject.keyspace = Keyspace();
-    } else if (served.at_pd ? random_.Chance(0.3) : served.Input().name().starts_with("Raw")) {
-      options.mode = KeyMode::kRaw;
-    }
-    const pdpb::GetRegionResponse found = client.Locate(RowKey(options.mode, options.subject.keyspace, key));
-    options.context = ContextOf(found);
-    if (random_.Chance(0.05)) {
-      *options.context.mutable_peer() = found.region().peers(0);
-      options.context.set_replica_read(true);
-    }
+  /// For requests to the region of `key`. They never name a key of another keyspace than the subject's.
+  RequestGenerator GeneratorFor(RoutingClient& client, bool for_pd, KeyMode mode, const RequestSubject& subject,
+                                const Bytes& key) {
+    const auto spelled = [&](const Bytes& bare, uint32_t keyspaces_on = 0) {
+      const Bytes plain = subject.v2 ? PlainKey(mode, Keyspace{subject.keyspace.id + keyspaces_on}, bare) : bare;
+      return for_pd && (subject.v2 || mode == KeyMode::kTransactional) ? Memcomparable(plain) : plain;
+    };
+    const pdpb::GetRegionResponse found = client.Locate(RowKey(mode, subject.keyspace, key));
+    kvrpcpb::Context route = ContextOf(found);
+    route.set_api_version(subject.v2 ? kvrpcpb::V2 : kvrpcpb::V1);
+    route.set_keyspace_id(subject.keyspace.id);
+    const bool at_follower = random_.Chance(0.05);
+    if (at_follower) *route.mutable_peer() = found.region().peers(0);
+    std::vector<Bytes> all;
+    std::vector<Bytes> in_region;
     for (const Bytes& each : subject.keys) {
-      const Bytes row = RowKey(options.mode, options.subject.keyspace, each);
+      const Bytes row = RowKey(mode, subject.keyspace, each);
+      all.push_back(spelled(each));
       if (RangesOverlap(found.region().start_key(), found.region().end_key(), row, row + '\0'))
-        options.region_keys.push_back(each);
+        in_region.push_back(all.back());
     }
-    options.now = client.Now();
-    options.coprocessor_plan = plan_;
-    return options;
+    const size_t longest = mode == KeyMode::kRaw ? kKeyBytesMax : kTxnKeyBytesMax;
+    const std::vector<Bytes> odd = {"", spelled(""), spelled(key) + '\x80', spelled(Bytes(longest, '\xff')),
+                                    spelled(Bytes(longest + 1, '\xff'))};
+    const uint64_t start = subject.start;
+    const uint64_t now = client.Now();
+    const uint64_t second = MakeTimestamp(1000, 0).value();
+    const std::vector<uint64_t> past = {now - 5 * second, now - 3600 * second};
+    const std::vector<uint64_t> region = {route.region_id()};
+    const std::vector<uint64_t> lock_ttls = {0, 3000, UINT64_MAX};
+    RequestGenerator generator(
+        Random(random_.NextU64()),
+        {.keys = in_region,
+         .boundary_keys = odd,
+         .begin = spelled(key),
+         .end = subject.v2 ? spelled("", 1) : Bytes(),
+         .boundary_begins = odd,
+         .boundary_ends = odd,
+         .timestamps = {start, start + 1, now, now},
+         .route = route,
+         .numbers = {{"replica_read", {at_follower ? 1U : 0U}},
+                     {"commit_version", {now, now, start + 1}},
+                     {"max_commit_ts", {0}},
+                     {"assertion", {kvrpcpb::None}},
+                     {"lock_ttl", lock_ttls},
+                     {"advise_lock_ttl", lock_ttls},
+                     {"ttl", {1, 3}},
+                     {"ttls", {1, 3}},
+                     {"cluster_id", {0}},
+                     {"lease", {0}},
+                     {"safe_point", past},
+                     {"target", past},
+                     {"region_id", region},
+                     {"regions_id", region},
+                     {"ids", region},
+                     {"tp", {103}},
+                     {"table_regions", {0}}},
+         .texts = {{"data", {plan_}},
+                   {"service_id", ServiceNames()},
+                   {"barrier_id", ServiceNames()},
+                   {"name", {"DEFAULT"}},
+                   {"resource_group_name", {"default"}},
+                   {"value", {"", "\xff", Bytes(255, '\xff'), Bytes(256, '\xff'), Bytes(3000, '\xff')}}},
+         .boundary_numbers = {0, 1, 1000, kLogicalMax + 1, INT32_MAX, UINT32_MAX, INT64_MAX / 1000 - 1, INT64_MAX,
+                              uint64_t{1} << 63, UINT64_MAX - 1, UINT64_MAX, start - 1, start, start + 1,
+                              now + second}});
+    generator.Impose(all, subject.for_update);
+    return generator;
   }
 
-  std::unique_ptr<pb::Message> NewRequest(const ServedMethod& served, const RequestFiller::Options& options) {
-    std::unique_ptr<pb::Message> request = NewMessageOfType(&served.Input());
-    RequestFiller(random_, options).Fill(*request);
+  std::unique_ptr<pb::Message> NewRequest(const ServedMethod& served, RequestGenerator& generator,
+                                          double boundary_chance) {
+    std::unique_ptr<pb::Message> request = NewMessage(&served.Input());
+    generator.Fill(*request, {}, boundary_chance);
     if (served.command == nullptr) return request;
     auto batch = std::make_unique<tikvpb::BatchCommandsRequest>();
     batch->add_request_ids(DrawOneOf(random_, std::array<uint64_t, 2>{0, UINT64_MAX}));
@@ -201,25 +258,32 @@ class SequenceRun {
   }
 
   /// Sends one call to the region of `key`.
-  void Ask(RoutingClient& client, const std::string& name, const RequestSubject& subject, const Bytes& key,
+  void Ask(RoutingClient& client, const std::string& name, RequestSubject subject, const Bytes& key,
            double boundary_chance) {
     const ServedMethod& served = methods_.at(name);
-    RequestFiller::Options options = Route(client, served, subject, key);
-    options.boundary_chance = boundary_chance;
-    const std::unique_ptr<pb::Message> request = NewRequest(served, options);
+    KeyMode mode = KeyMode::kTransactional;
+    if (served.Path().starts_with("/schedulerpb")) {  // Only for transactional clients of API V1.
+      subject.v2 = false;
+      subject.keyspace = Keyspace();
+    } else if (served.at_pd ? random_.Chance(0.3) : served.Input().name().starts_with("Raw")) {
+      mode = KeyMode::kRaw;
+    }
+    RequestGenerator generator = GeneratorFor(client, served.at_pd, mode, subject, key);
+    const std::unique_ptr<pb::Message> request = NewRequest(served, generator, boundary_chance);
     std::vector<Bytes> messages = {request->SerializeAsString()};
-    if (served.method->client_streaming()) messages.push_back(NewRequest(served, options)->SerializeAsString());
+    if (served.method->client_streaming())
+      messages.push_back(NewRequest(served, generator, boundary_chance)->SerializeAsString());
     if (name == "etcdserverpb.Watch.Watch") {
       etcdserverpb::WatchRequest answered;  // Not every request of this stream is.
       answered.mutable_create_request()->set_key("a");
       messages.push_back(answered.SerializeAsString());
     }
     const size_t answers = name.ends_with(".Watch") ? 1 : SIZE_MAX;
-    const char* v1_port = options.mode == KeyMode::kRaw ? faults::kPdRawPort : faults::kPdTxnPort;
+    const char* v1_port = mode == KeyMode::kRaw ? faults::kPdRawPort : faults::kPdTxnPort;
     const RoutingClient::Answer answer =
-        served.at_pd
-            ? client.AskPd(served.Path(), messages, options.subject.v2 ? faults::kPdV2Port : v1_port, answers)
-            : client.Send(options.context.peer().store_id(), faults::kStorePort, served.Path(), messages, answers);
+        served.at_pd ? client.AskPd(served.Path(), messages, subject.v2 ? faults::kPdV2Port : v1_port, answers)
+                     : client.Send(generator.vocabulary().route->peer().store_id(), faults::kStorePort, served.Path(),
+                                   messages, answers);
     const auto fail = [&](const std::string& why) {
       FAIL(Bytes(why + ": " + name + " " + request->ShortDebugString().substr(0, 2000)));
     };
@@ -229,7 +293,7 @@ class SequenceRun {
                             name.ends_with("ResourceGroup");
     if (sets_quota && answer.status == "12") succeeded_.insert(name);
     for (const Bytes& message : answer.messages) {
-      const std::unique_ptr<pb::Message> response = NewMessageOfType(served.method->output_type());
+      const std::unique_ptr<pb::Message> response = NewMessage(served.method->output_type());
       if (!response->ParseFromString(message)) fail("malformed response");  // Also text that is not UTF-8.
       const bool unsupported = &served.Input() == tikvpb::AnyRequest::descriptor();
       if (unsupported || !HasAnyErrorField(*response)) succeeded_.insert(name);
@@ -260,7 +324,7 @@ void CheckPdPagesAreJson(Cluster& cluster) {
 
 /// Moves the safe point past everything that the clients left, and waits for the stores to act on it.
 void CollectAllGarbage(RoutingClient& client) {
-  for (const Bytes& name : RequestFiller::ServiceNames()) {
+  for (const Bytes& name : ServiceNames()) {
     pdpb::DeleteGCBarrierRequest release;
     release.set_barrier_id(name);
     client.AskPd("/pdpb.PD/DeleteGCBarrier", {release.SerializeAsString()});
