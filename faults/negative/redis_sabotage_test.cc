@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "faults/negative/sabotaged_run.h"
@@ -46,6 +47,12 @@ TEST_CASE("Redis sabotage: the condition of a write is ignored") {
   CHECK(RedisViolation({OperationKind::kSwap}, "WATCH", RunAs("EXISTS")) == "ticket-twice");
 }
 
+TEST_CASE("Redis sabotage: a free lock is refused, or a watch is not kept") {
+  const auto never = [](RedisWords& words) { std::ranges::replace(words, Bytes("NX"), Bytes("XX")); };
+  CHECK(RedisViolation({OperationKind::kClaim}, "SET", never, 1) == "lock-refused");
+  CHECK(RedisViolation({OperationKind::kResume}, "WATCH", RunAs("EXISTS"), 40) == "redis-keyspace");
+}
+
 TEST_CASE("Redis sabotage: a pop leaves its element in the queue") {
   const auto peek = [](RedisWords& words) { words = {"LINDEX", words[1], "0"}; };
   CHECK(RedisViolation({OperationKind::kAdd, OperationKind::kDelete}, "LPOP", peek, 24) == "queue");
@@ -85,6 +92,16 @@ TEST_CASE("Redis sabotage: a finalized cluster asks for an upgrade") {
 TEST_CASE("Redis sabotage: a delivered entry does not become pending") {
   const auto no_ack = [](RedisWords& words) { words.insert(words.begin() + 4, "NOACK"); };
   CHECK(RedisViolation({GroupOperations::kKind}, "XREADGROUP", no_ack) == "redis-group");
+}
+
+TEST_CASE("Redis sabotage: a group's read misses entries, or its stream gets extra ones") {
+  const auto nothing = [](RedisWords& words) { words = {"GET", "absent"}; };
+  CHECK(RedisViolation({GroupOperations::kKind}, "XREADGROUP", nothing, 4) == "redis-group");
+  const auto twice = [](RedisWords& words) {
+    const Bytes add = "redis.call('XADD', KEYS[1], '*', 'job', '1')";
+    words = {"EVAL", add + " return " + add, "1", words[1]};
+  };
+  CHECK(RedisViolation({GroupOperations::kKind}, "XADD", twice, 4) == "redis-group");
 }
 
 TEST_CASE("Redis sabotage: a transfer script credits both accounts") {

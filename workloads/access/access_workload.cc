@@ -26,7 +26,8 @@ constexpr OperationKind kAccessListenerMix[] = {OperationKind::kHold};
 constexpr OperationKind kAccessTenantMix[] = {
     OperationKind::kGet,     OperationKind::kPut,     OperationKind::kTransact, OperationKind::kReadGroup,
     OperationKind::kResolve, OperationKind::kAdd,     OperationKind::kAdd,      OperationKind::kInspect,
-    OperationKind::kInspect, OperationKind::kAdvance, OperationKind::kLookUp,   OperationKind::kImport};
+    OperationKind::kInspect, OperationKind::kAdvance, OperationKind::kLookUp,   OperationKind::kImport,
+    OperationKind::kImport,  OperationKind::kImport};
 constexpr Duration kOneStorePatience = milliseconds(700);
 constexpr uint64_t kUnfinishedTtlMs = 1500;
 constexpr size_t kClusterPageBytesMax = size_t{16} << 20;

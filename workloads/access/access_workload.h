@@ -11,6 +11,7 @@
 #include "workloads/access/revocation_rounds.h"
 #include "workloads/access/tenants.h"
 #include "workloads/admin/admin_workload.h"
+#include "workloads/redis/restricted_operations.h"
 #include "workloads/requests/episode_runner.h"
 
 namespace orrery {
@@ -105,6 +106,7 @@ class AccessWorkload final : public AdminWorkload {
   std::set<Bytes> guarded_;           ///< Raw keys of root that tenants try to delete, without the right to.
   std::optional<Unfinished> unfinished_;
   EpisodeRunner episodes_;
+  RestrictedRedisOperations redis_commands_;
   RevocationRounds rounds_;
 };
 

@@ -13,15 +13,18 @@
 #include "runtime/runtime.h"
 #include "workloads/access/access_workload.h"
 #include "workloads/redis/link.h"
+#include "workloads/requests/granted_areas.h"
 #include "workloads/txn/audited_commit.h"
 
 namespace orrery {
 
 Status AccessWorkload::Generate(Step& step) {
-  const Bytes granted = TenantEpisodePrefix(step.client.index);
-  const EpisodePlan plan{.area = {.mode = step.draw.Chance(0.4) ? KeyMode::kRaw : KeyMode::kTransactional,
-                                  .prefix = granted + std::to_string(step.operation.ordinal) + "/"},
-                         .granted = granted};
+  if (step.draw.Chance(0.5)) {
+    const std::string& address = redis_addresses_.at(step.draw.Below(redis_addresses_.size()));
+    return redis_commands_.Run(step.client, address, step.draw.Split("commands"), SoonFor(step));
+  }
+  const EpisodePlan plan =
+      DrawGrantedEpisode(TenantEpisodePrefix(step.client.index), step.operation.ordinal, step.draw);
   return episodes_.Run(step.client, plan, step.draw, step.deadline);
 }
 

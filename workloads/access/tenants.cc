@@ -3,7 +3,8 @@
 #include "api/keys.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/random.h"
-#include "workloads/requests/episode.h"
+#include "workloads/redis/restricted_operations.h"
+#include "workloads/requests/granted_areas.h"
 
 namespace orrery {
 namespace {
@@ -13,6 +14,16 @@ void GrantPrefix(accesspb::Role& role, accesspb::Permission permission, const By
   grant.set_permission(permission);
   grant.set_keyspace(kDefaultKeyspaceName);
   grant.set_prefix(prefix);
+}
+
+accesspb::User& AddUser(accesspb::Policy& policy, const std::string& name, const std::string& password) {
+  accesspb::User& user = *policy.add_users();
+  user.set_name(name);
+  accesspb::PasswordHash& hash = *user.mutable_password();
+  hash.set_salt("salt of " + name);
+  hash.set_iterations(2);
+  hash.set_key(SimulatedPasswordKey(password, hash.salt(), hash.iterations()));
+  return user;
 }
 
 }  // namespace
@@ -71,7 +82,7 @@ accesspb::Change CreateTenants(uint32_t tenants) {
     GrantPrefix(own, accesspb::WRITE, TenantPrefix(TenantArea::kOwn, tenant));
     GrantPrefix(own, accesspb::READ, TenantPrefix(TenantArea::kShared, tenant));
     GrantPrefix(own, accesspb::WRITE, TenantPrefix(TenantArea::kDrop, tenant));
-    GrantPrefix(own, accesspb::ADMIN, TenantEpisodePrefix(tenant));
+    for (const accesspb::Grant& grant : AreaGrants(TenantEpisodePrefix(tenant))) *own.add_grants() = grant;
     for (const accesspb::Permission permission : {accesspb::READ, accesspb::WRITE}) {
       accesspb::Grant& grant = *own.add_grants();
       grant.set_permission(permission);
@@ -80,14 +91,15 @@ accesspb::Change CreateTenants(uint32_t tenants) {
     accesspb::Role& lease = *policy.add_roles();
     lease.set_name(LeaseRole(tenant));
     GrantPrefix(lease, accesspb::ADMIN, TenantPrefix(TenantArea::kLeased, tenant));
-    accesspb::User& user = *policy.add_users();
-    user.set_name(TenantUser(tenant));
+    for (const RedisUser& user : RestrictedRedisOperations::UsersOf(tenant)) {
+      accesspb::Role& role = *policy.add_roles();
+      role.set_name(user.name);
+      for (const accesspb::Grant& grant : user.grants) *role.add_grants() = grant;
+      AddUser(policy, user.name, user.password()).add_roles(user.name);
+    }
+    accesspb::User& user = AddUser(policy, TenantUser(tenant), TenantPassword(tenant));
     user.add_roles(own.name());
     user.add_roles(lease.name());
-    accesspb::PasswordHash& hash = *user.mutable_password();
-    hash.set_salt("salt of " + user.name());
-    hash.set_iterations(2);
-    hash.set_key(SimulatedPasswordKey(TenantPassword(tenant), hash.salt(), hash.iterations()));
   }
   return change;
 }

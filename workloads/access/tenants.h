@@ -30,7 +30,7 @@ inline constexpr char kTenantsOtherKeyspace[] = "access-other";
 inline constexpr char kSimulatedStatusPort[] = ":7702";
 
 Bytes TenantPrefix(TenantArea area, uint32_t tenant);
-/// A tenant may administer these keys, and sends generated requests to them.
+/// A tenant has the AreaGrants below this prefix, and sends generated requests there.
 Bytes TenantEpisodePrefix(uint32_t tenant);
 /// Of an area other than kLeased.
 bool TenantMayRead(TenantArea area);
@@ -42,7 +42,7 @@ std::string LeaseRole(uint32_t tenant);
 
 /// Stands in for PBKDF2 in the simulator. It protects nothing.
 Bytes SimulatedPasswordKey(ByteView password, ByteView salt, uint32_t iterations);
-/// Creates so many tenants, each with its lease.
+/// Creates so many tenants, each with its lease and its users for drawn Redis commands. The last user is a tenant.
 accesspb::Change CreateTenants(uint32_t tenants);
 
 }  // namespace orrery

@@ -9,6 +9,13 @@ void BoardLaw::Acknowledged(uint64_t board, uint32_t player, uint64_t score) {
   best = std::max(best, score);
 }
 
+void BoardLaw::Refused(uint64_t board, uint32_t player, uint64_t score) {
+  std::multiset<uint64_t>& tried = boards_[board].tried[player];
+  tried.extract(score);
+  if (!broken_.empty() || tried.contains(score) || !boards_[board].seen.contains({player, score})) return;
+  broken_ = "board " + std::to_string(board) + " listed the score " + std::to_string(score) + ", which was refused";
+}
+
 std::string BoardLaw::Compare(const Board& board, const Scores& before,
                               const std::vector<std::pair<uint32_t, uint64_t>>& players, uint64_t count) {
   if (count != players.size()) {
@@ -29,7 +36,7 @@ std::string BoardLaw::Compare(const Board& board, const Scores& before,
     const auto found = seen.find(player);
     if (found != seen.end() && found->second >= score) continue;
     return "does not list player " + std::to_string(player) + " with score " + std::to_string(score) +
-           " or higher, although that score was acknowledged";
+           " or higher, although that score was acknowledged or seen";
   }
   return "";
 }
@@ -38,6 +45,10 @@ void BoardLaw::Seen(uint64_t board, const Scores& before, const std::vector<std:
                     uint64_t count) {
   const std::string words = Compare(boards_[board], before, players, count);
   if (broken_.empty() && !words.empty()) broken_ = "board " + std::to_string(board) + " " + words;
+  for (const auto& [player, score] : players) {
+    boards_[board].seen.emplace(player, score);
+    Acknowledged(board, player, score);
+  }
 }
 
 }  // namespace orrery

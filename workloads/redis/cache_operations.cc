@@ -33,8 +33,7 @@ class CacheOperations::Trial {
     const uint64_t restarts = cluster == nullptr ? 0 : cluster->Restarts();
     ORRERY_ASSIGN_OR_RETURN(RedisVisit reader, access_.connect(0));
     ORRERY_ASSIGN_OR_RETURN(RedisVisit writer, access_.connect(random_.Below(3)));
-    ORRERY_ASSIGN_OR_RETURN(const bool is_supported, Prepare(reader, writer));
-    if (!is_supported) return std::string();
+    ORRERY_RETURN_IF_ERROR(Prepare(reader, writer));
     ORRERY_RETURN_IF_ERROR(Race(reader, writer));
     const Instant written = runtime_.clock.Now();
     const Deadline last_poll = Deadline::At(std::min(access_.deadline.at() - 2 * kCachePoll, written + kStaleCacheMax));
@@ -61,28 +60,26 @@ class CacheOperations::Trial {
     if (!holds && all_.violation_.empty()) all_.violation_ = "the key " + Printable(key_) + " " + otherwise;
   }
 
-  /// False: the cluster is not upgraded.
-  Result<bool> Prepare(RedisVisit& reader, RedisVisit& writer) {
-    const auto needs_upgrade = [](const RedisAnswer& reply) {
-      return reply.text.find("cluster version") != Bytes::npos;
+  /// kVersionMismatch: the cluster is not upgraded.
+  Status Prepare(RedisVisit& reader, RedisVisit& writer) {
+    const auto outcome_of = [](const RedisAnswer& reply) {
+      const bool needs_upgrade = reply.text.starts_with("ERR ") && reply.text.find("cluster version") != Bytes::npos;
+      return needs_upgrade ? Status(StatusCode::kVersionMismatch, reply.text) : reply.Outcome();
     };
     ORRERY_RETURN_IF_ERROR(reader.Ask({"HELLO", "3"}, access_.deadline).status());
     RedisWords tracking = {"CLIENT", "TRACKING", "ON"};
     if (random_.Chance(0.3)) tracking.insert(tracking.end(), {"BCAST", "PREFIX", key_});
     ORRERY_RETURN_IF_ERROR(reader.Send({tracking}, access_.deadline));
     ORRERY_ASSIGN_OR_RETURN(const RedisAnswer tracks, reader.TakeAnswer(access_.deadline));
-    if (needs_upgrade(tracks)) return false;
-    ORRERY_RETURN_IF_ERROR(tracks.Outcome());
+    ORRERY_RETURN_IF_ERROR(outcome_of(tracks));
     all_.announces_ |= random_.Chance(kTurnsEventsOnShare);
-    if (!all_.announces_) return true;
+    if (!all_.announces_) return Status::Ok();
     ORRERY_RETURN_IF_ERROR(writer.Send({{"CONFIG", "SET", "notify-keyspace-events", "KA"}}, access_.deadline));
     ORRERY_ASSIGN_OR_RETURN(const RedisAnswer set, writer.TakeAnswer(access_.deadline));
-    if (needs_upgrade(set)) return false;
-    ORRERY_RETURN_IF_ERROR(set.Outcome());
+    ORRERY_RETURN_IF_ERROR(outcome_of(set));
     listens_ = true;
     ORRERY_RETURN_IF_ERROR(reader.Send({{"SUBSCRIBE", "__keyspace@0__:" + key_}}, access_.deadline));
-    ORRERY_RETURN_IF_ERROR(TakeReply(reader).status());
-    return true;
+    return TakeReply(reader).status();
   }
 
   /// Each read races with a write.
@@ -95,6 +92,8 @@ class CacheOperations::Trial {
       ORRERY_RETURN_IF_ERROR(Cache(reader));
       ORRERY_ASSIGN_OR_RETURN(const RedisAnswer reply, writer.TakeAnswer(access_.deadline));
       ORRERY_RETURN_IF_ERROR(reply.Outcome());
+      Require(reply.number == increments_ && *cached_ >= increments_ - 1 && *cached_ <= increments_,
+              fmt::format("was read as {} while increment {} made it {}", *cached_, increments_, reply.number));
       // It changes nothing, so it has no event.
       if (random_.Chance(0.3)) ORRERY_RETURN_IF_ERROR(writer.Ask({"SETNX", key_, "0"}, access_.deadline).status());
     }
@@ -166,8 +165,11 @@ Status CacheOperations::Finish(const Access& access, uint64_t attempt) {
   if (access.client.observer == nullptr) return Status::Ok();
   const Bytes key = prefix_ + "final" + std::to_string(attempt) + ".";
   Random random = access.client.random;
-  ORRERY_ASSIGN_OR_RETURN(const std::string missing, Trial(*this, access, key, random.Split(attempt)).Run());
-  return missing.empty() ? Status::Ok() : Status(StatusCode::kTimeout, missing);
+  const Result<std::string> missing = Trial(*this, access, key, random.Split(attempt)).Run();
+  // RedisWorkload::WatchReplies reports this refusal if the cluster is finalized.
+  if (missing.code() == StatusCode::kVersionMismatch) return Status::Ok();
+  ORRERY_RETURN_IF_ERROR(missing.status());
+  return missing->empty() ? Status::Ok() : Status(StatusCode::kTimeout, *missing);
 }
 
 LawReport CacheOperations::Judge() const {

@@ -17,7 +17,7 @@ class CacheOperations {
 
   explicit CacheOperations(const Bytes& prefix) : prefix_(prefix + "cached/") {}
 
-  /// `detail` is the seed.
+  /// `detail` is the seed. kVersionMismatch: the cluster is not upgraded.
   Status Run(const Access& access, const Operation& operation);
   /// kTimeout: something is not invalidated or announced yet.
   Status Finish(const Access& access, uint64_t attempt);

@@ -19,10 +19,12 @@ using namespace std::string_view_literals;
 namespace patterns = command_patterns;
 
 /// The first letter is the type.
-constexpr std::string_view kKeyNames[] = {"s1", "s2", "n1", "h1", "m1", "m2", "l1",
-                                          "l2", "z1", "z2", "x1", "x2", "p1", "p2"};
+constexpr std::string_view kKeyNames[] = {"s1", "s2", "n1", "h1", "m1", "m2",     "l1",          "l2", "z1",
+                                          "z2", "x1", "x2", "p1", "p2", "s1\0"sv, "z1\0r\xff"sv, "m3"};
+constexpr std::string_view kKeyTypes = "snhmlzxp";
+constexpr size_t kRedisKeyBytesMax = 4000;
 constexpr double kOtherTypeShare = 0.04;
-constexpr double kRefillShare = 0.5;
+constexpr double kTurnShare = 0.15;
 constexpr double kExpiringFieldsShare = 0.4;
 constexpr double kMutatedShare = 0.12;
 constexpr double kPrivateBoundaryShare = 0.1;
@@ -40,6 +42,19 @@ std::vector<std::string_view> SplitAt(std::string_view text, char separator) {
 
 std::string_view PickFrom(std::span<const std::string_view> choices, Random& random) {
   return choices[random.Below(choices.size())];
+}
+
+bool NamesKeyOfType(std::string_view pattern, char type) {
+  return pattern.find(std::string{'$', type}) != std::string_view::npos;
+}
+
+/// Empty if none of the patterns is about that type.
+std::string_view PickForType(patterns::Patterns choices, char type, Random& random) {
+  std::vector<std::string_view> fitting;
+  for (const std::string_view pattern : choices) {
+    if (NamesKeyOfType(pattern, type)) fitting.push_back(pattern);
+  }
+  return fitting.empty() ? std::string_view() : PickFrom(fitting, random);
 }
 
 std::map<Bytes, std::vector<std::string_view>> PatternsByName() {
@@ -65,12 +80,18 @@ Bytes GlobOfPrefix(std::string_view prefix) {
   return glob + '*';
 }
 
-CommandGrammar::CommandGrammar(Bytes prefix, uint64_t now_ms, Random& random, Scope scope)
-    : prefix_(std::move(prefix)), now_ms_(now_ms), random_(random), scope_(scope) {}
+CommandGrammar::CommandGrammar(Bytes prefix, uint64_t now_ms, Random& random, Scope scope, Bytes suffix)
+    : prefix_(std::move(prefix)),
+      now_ms_(now_ms),
+      random_(random),
+      scope_(scope),
+      suffix_(std::move(suffix)),
+      keys_(Keys(prefix_, suffix_)) {}
 
-std::vector<Bytes> CommandGrammar::Keys(const Bytes& prefix) {
+std::vector<Bytes> CommandGrammar::Keys(const Bytes& prefix, const Bytes& suffix) {
   std::vector<Bytes> keys;
-  for (const std::string_view name : kKeyNames) keys.push_back(prefix + Bytes(name));
+  for (const std::string_view name : kKeyNames) keys.push_back(Bytes(prefix).append(name).append(suffix));
+  keys.back().insert(keys.back().size() - suffix.size(), kRedisKeyBytesMax - keys.back().size(), 'k');
   return keys;
 }
 
@@ -82,10 +103,15 @@ std::vector<Bytes> CommandGrammar::Names() {
 
 Bytes CommandGrammar::DrawKey(char type) {
   if (scope_ == Scope::kWholeServer && random_.Chance(kOddKeyShare)) return Expand("%text").front();
+  const bool fits_focus = !focus_.empty() && (type == 'k' || type == focus_type_);
+  if (fits_focus && random_.Chance(focus_is_named_ ? 0.2 : 0.75)) {
+    focus_is_named_ = true;
+    return focus_;
+  }
   const bool any = type == 'k' || random_.Chance(kOtherTypeShare);
   while (true) {
-    const std::string_view name = PickFrom(kKeyNames, random_);
-    if (any || name.front() == type) return prefix_ + Bytes(name);
+    const size_t index = random_.Below(keys_.size());
+    if (any || kKeyNames[index].front() == type) return keys_[index];
   }
 }
 
@@ -97,8 +123,14 @@ Bytes CommandGrammar::ExpandLiteral(std::string_view argument) {
   if (argument == "#edge") return Bytes(kKeyBytesMax - random_.Below(100), '\xff');
   if (argument == "#dump") return DrawRedisPayload(random_);
   if (argument == "#library") return Bytes(patterns::kLibrary);
+  if (argument == "#nth") return "m" + std::to_string(random_.Below(2 * resized_by_));
+  if (argument == "#count") return std::to_string(resized_by_);
   if (argument.front() != '@') return Bytes(argument);
-  const uint64_t time_ms = now_ms_ + random_.Below(2000);
+  // About the time of the command itself, or at and beside a time that other commands name too, or any time soon.
+  const uint64_t kind = random_.Below(3);
+  const uint64_t time_ms = kind == 0   ? now_ms_ + random_.Below(100)
+                           : kind == 1 ? (now_ms_ / 1000 + 2) * 1000 + random_.Below(3) - 1
+                                       : now_ms_ + random_.Below(2000);
   return std::to_string(argument == "@s" ? time_ms / 1000 : time_ms);
 }
 
@@ -119,9 +151,9 @@ void CommandGrammar::ExpandWord(std::string_view word, const Bytes& key, Argumen
     } else if (argument.front() != '$' || argument.size() == 1) {
       arguments.push_back({.text = ExpandLiteral(argument)});
     } else if (argument == "$*") {
-      arguments.push_back({.text = GlobOfPrefix(prefix_), .guarded = true});
+      arguments.push_back({.text = GlobOfPrefix(prefix_) + suffix_, .guarded = true});
     } else if (argument.size() > 2) {
-      arguments.push_back({.text = prefix_ + Bytes(argument.substr(1)), .guarded = true});
+      arguments.push_back({.text = prefix_ + Bytes(argument.substr(1)) + suffix_, .guarded = true});
     } else {
       arguments.push_back({.text = key.empty() ? DrawKey(argument[1]) : key, .guarded = true});
     }
@@ -130,6 +162,7 @@ void CommandGrammar::ExpandWord(std::string_view word, const Bytes& key, Argumen
 
 CommandGrammar::Arguments CommandGrammar::ExpandArguments(std::string_view pattern, const Bytes& key) {
   Arguments arguments;
+  focus_is_named_ = false;
   for (const std::string_view word : SplitAt(pattern, ' ')) ExpandWord(word, key, arguments);
   return arguments;
 }
@@ -167,9 +200,16 @@ bool CommandGrammar::IsInScope(const RedisWords& words) const {
   const RedisCommand& command = *table.Find(ToLower(words[0]));
   // The server would choose what an SPOP with another count removes.
   if (command.name == "spop" || !command.TakesWords(words.size())) return false;
-  const std::vector<Bytes> keys = Keys(prefix_);
-  return std::ranges::all_of(command.KeysIn(words),
-                             [&](size_t index) { return std::ranges::count(keys, words[index]) > 0; });
+  return !OverfillsLongestKey(words) && std::ranges::all_of(command.KeysIn(words), [&](size_t index) {
+    return std::ranges::count(keys_, words[index]) > 0;
+  });
+}
+
+/// The names of a stream's groups and consumers count as a part of its key.
+bool CommandGrammar::OverfillsLongestKey(const RedisWords& words) const {
+  const bool copies = words[0].starts_with("RENAME") || words[0] == "COPY";
+  if (copies) return words.size() > 2 && words[2] == keys_.back();
+  return words[0].starts_with('X') && std::ranges::count(words, keys_.back()) > 0;
 }
 
 RedisWords CommandGrammar::ExpandAndMutate(std::string_view pattern) {
@@ -184,6 +224,7 @@ RedisWords CommandGrammar::ExpandAndMutate(std::string_view pattern) {
   };
   Arguments arguments = ExpandArguments(pattern);
   RedisWords original = words_of(arguments);
+  if (scope_ == Scope::kPrivateKeys && OverfillsLongestKey(original)) return ExpandAndMutate(pattern);
   if (!random_.Chance(kMutatedShare)) return original;
   Mutate(arguments);
   RedisWords mutated = words_of(arguments);
@@ -205,45 +246,93 @@ RedisWords CommandGrammar::DrawSingle() {
 }
 
 RedisCommands CommandGrammar::DrawFill(const Bytes& key) {
-  const std::vector<Bytes> keys = Keys(prefix_);
-  if (std::ranges::count(keys, key) == 0) return {};
-  const char type = key[prefix_.size()];
-  std::vector<std::string_view> fitting;
-  for (const std::string_view fill : patterns::Fills()) {
-    if (fill[fill.find('$') + 1] == type) fitting.push_back(fill);
-  }
-  if (fitting.empty()) return {};
-  RedisCommands commands = {Expand(PickFrom(fitting, random_), key)};
+  return std::ranges::count(keys_, key) == 0 ? RedisCommands() : DrawFill(key, key[prefix_.size()]);
+}
+
+RedisCommands CommandGrammar::DrawFill(const Bytes& key, char type) {
+  RedisCommands commands = {Expand(PickForType(patterns::Fills(), type, random_), key)};
   if (type == 'h' && random_.Chance(kExpiringFieldsShare)) commands.push_back(Expand("HPEXPIRE $h %ms %fields", key));
   if (type != 'x') return commands;
   for (const std::string_view fill : patterns::GroupFills()) commands.push_back(Expand(fill, key));
   return commands;
 }
 
-/// Most of its commands name a key that was chosen for it, so that the commands of a type meet each other's effects.
-RedisCommands CommandGrammar::DrawTransaction() {
-  constexpr int kDrawsPerCommandMax = 12;
-  const Bytes focus = DrawKey('k');
-  RedisCommands commands;
-  if (random_.Chance(kRefillShare)) {
-    commands = DrawFill(focus);
-    commands.insert(commands.begin(), RedisWords{"DEL", focus});
+void CommandGrammar::Focus(const Bytes& key, std::string_view type) {
+  focus_ = key;
+  const char usual = key[prefix_.size()];
+  const std::pair<std::string_view, char> letters[] = {{"string", usual == 'n' || usual == 'p' ? usual : 's'},
+                                                       {"hash", 'h'},
+                                                       {"set", 'm'},
+                                                       {"list", 'l'},
+                                                       {"zset", 'z'},
+                                                       {"stream", 'x'}};
+  focus_type_ = 0;
+  for (const auto& [name, letter] : letters) {
+    if (name == type && (letter != 'x' || key != keys_.back())) focus_type_ = letter;
   }
+}
+
+/// The counts lie just above the sizes at which the server changes its ways.
+RedisCommands CommandGrammar::DrawResizing() {
+  constexpr uint64_t kCounts[] = {5, 10, 17, 17, 33, 65};
+  constexpr uint64_t kIndexedCount = 400;
+  constexpr uint64_t kRepeatedCommandsMax = 9;
+  constexpr std::string_view kRepeats = " ...";
+  resized_by_ = random_.Chance(0.02) ? kIndexedCount : kCounts[random_.Below(std::size(kCounts))];
+  std::string pattern(PickForType(patterns::Resizings(), focus_type_, random_));
+  if (pattern.empty()) return {};
+  if (!pattern.ends_with(kRepeats)) {
+    RedisCommands commands(1 + random_.Below(kRepeatedCommandsMax));
+    for (RedisWords& words : commands) words = Expand(pattern, focus_);
+    return commands;
+  }
+  pattern.resize(pattern.size() - kRepeats.size());
+  const std::string word = pattern.substr(pattern.rfind(' '));
+  for (uint64_t i = 1; i < resized_by_; ++i) pattern += word;
+  return {Expand(pattern, focus_)};
+}
+
+RedisCommands CommandGrammar::DrawTurn() {
+  if (focus_type_ != 0 && random_.Chance(0.5)) return DrawResizing();
+  focus_type_ = random_.Chance(0.7) ? focus_[prefix_.size()] : kKeyTypes[random_.Below(kKeyTypes.size())];
+  if (focus_type_ == 'x' && focus_ == keys_.back()) focus_type_ = 'z';
+  RedisCommands commands = {Expand(PickFrom(patterns::Endings(), random_), focus_)};
+  std::ranges::move(DrawFill(focus_, focus_type_), std::back_inserter(commands));
+  if (random_.Chance(0.3)) std::ranges::move(DrawResizing(), std::back_inserter(commands));
+  return commands;
+}
+
+RedisWords CommandGrammar::DrawAboutFocus(bool timed) {
   const patterns::Patterns untimed = patterns::Untimed();
-  const patterns::Patterns timed = patterns::Timed();
-  for (int64_t left = random_.Between(1, 6); left > 0; --left) {
-    RedisWords& words = commands.emplace_back();
-    for (int draws = 0; draws < kDrawsPerCommandMax && std::ranges::count(words, focus) == 0; ++draws) {
-      const size_t drawn = random_.Below(untimed.size() + timed.size());
-      words = ExpandAndMutate(drawn < untimed.size() ? untimed[drawn] : timed[drawn - untimed.size()]);
-    }
+  const patterns::Patterns others = timed ? patterns::Timed() : patterns::Patterns();
+  if (!timed && focus_type_ == 'm' && random_.Chance(0.05)) return Expand("SPOP $m");
+  const uint64_t percent = random_.Below(100);
+  const char type = percent < 35 || focus_type_ == 0 ? 'k' : focus_type_;
+  while (true) {
+    const size_t drawn = random_.Below(untimed.size() + others.size());
+    const std::string_view pattern = drawn < untimed.size() ? untimed[drawn] : others[drawn - untimed.size()];
+    if (percent < 15 || NamesKeyOfType(pattern, type)) return ExpandAndMutate(pattern);
   }
+}
+
+RedisCommands CommandGrammar::DrawSequence(bool timed) {
+  const bool lacks_focus = focus_.empty();
+  if (lacks_focus) Focus(DrawKey(), "none");
+  RedisCommands commands;
+  for (int64_t left = random_.Between(1, 7); left > 0; --left) {
+    if (random_.Chance(focus_type_ == 0 ? 0.6 : kTurnShare))
+      std::ranges::move(DrawTurn(), std::back_inserter(commands));
+    commands.push_back(DrawAboutFocus(timed));
+  }
+  if (lacks_focus) focus_.clear();
+  if (timed) return commands;
+  std::erase_if(commands, [](const RedisWords& words) { return words[0] == "HPEXPIRE" || words[0] == "XREADGROUP"; });
   return commands;
 }
 
 RedisCommands CommandGrammar::DrawPopulation() {
   RedisCommands commands;
-  for (const Bytes& key : Keys(prefix_)) std::ranges::move(DrawFill(key), std::back_inserter(commands));
+  for (const Bytes& key : keys_) std::ranges::move(DrawFill(key), std::back_inserter(commands));
   return commands;
 }
 

@@ -8,8 +8,8 @@
 
 namespace orrery {
 
-/// Draws commands from command_patterns.h about a few keys with a common prefix. Arguments take ordinary and boundary
-/// values, keys sometimes hold another type, and some commands then have a word dropped, replaced or repeated.
+/// Draws commands from command_patterns.h about a few keys with a common prefix and suffix. Arguments take ordinary and
+/// boundary values, keys sometimes hold another type, and some commands then have a word dropped, replaced or repeated.
 /// Nothing suspends.
 class CommandGrammar {
  public:
@@ -17,6 +17,8 @@ class CommandGrammar {
   static constexpr uint32_t kOtherDatabase = 14;
   /// DrawFlush() empties this one.
   static constexpr uint32_t kScratchDatabase = 15;
+  /// No command names the key that has this between the prefix and the suffix.
+  static constexpr char kStampName[] = "stamp";
 
   enum class Scope : uint8_t {
     /// Commands have a valid number of words, name only Keys(), and block for at most 10 ms.
@@ -26,10 +28,10 @@ class CommandGrammar {
   };
 
   /// Absolute expiry times are drawn around `now_ms`, in milliseconds since 1970. `random` outlives the grammar.
-  CommandGrammar(Bytes prefix, uint64_t now_ms, Random& random, Scope scope = Scope::kPrivateKeys);
+  CommandGrammar(Bytes prefix, uint64_t now_ms, Random& random, Scope scope = Scope::kPrivateKeys, Bytes suffix = {});
 
-  /// Every key that a command may write.
-  static std::vector<Bytes> Keys(const Bytes& prefix);
+  /// Every key that a command may write. Some extend another by a zero byte, and the last has the greatest length.
+  static std::vector<Bytes> Keys(const Bytes& prefix, const Bytes& suffix = {});
   /// The commands that have a pattern, in capitals and sorted.
   static std::vector<Bytes> Names();
 
@@ -37,8 +39,14 @@ class CommandGrammar {
   RedisWords Draw(const Bytes& name);
   /// A command to send on its own. It depends on the time only through keys that expire.
   RedisWords DrawSingle();
-  /// Commands for one transaction. Their effect is determined by the state and the time.
-  RedisCommands DrawTransaction();
+  /// Most later commands name `key`, which is one of Keys(), and fit `type`, which is what TYPE replies for it.
+  void Focus(const Bytes& key, std::string_view type);
+  /// One of Keys(), most often the focus.
+  Bytes DrawKey() { return DrawKey('k'); }
+  /// Many different commands about the focus, or about any one key if there is none. Between them the key ends, comes
+  /// back with its own type or another, grows and shrinks. Their effect is determined by the state and the time; unless
+  /// they are `timed`, each is as of DrawSingle().
+  RedisCommands DrawSequence(bool timed);
   /// Commands that give `key` a value of its type, if it is absent. Empty for a word that is not one of Keys().
   RedisCommands DrawFill(const Bytes& key);
   /// Commands that give every key a value of its type.
@@ -65,6 +73,13 @@ class CommandGrammar {
   void ExpandClass(std::string_view name, const Bytes& key, Arguments& arguments);
   Bytes ExpandLiteral(std::string_view argument);
   Bytes DrawKey(char type);
+  RedisCommands DrawFill(const Bytes& key, char type);
+  /// Ends the focus and fills it again, or changes its size a lot.
+  RedisCommands DrawTurn();
+  RedisCommands DrawResizing();
+  RedisWords DrawAboutFocus(bool timed);
+  /// Whether a row of the longest key might be too long to be stored. The reference has no such limit.
+  bool OverfillsLongestKey(const RedisWords& words) const;
   /// Like Expand(), but some results are malformed.
   RedisWords ExpandAndMutate(std::string_view pattern);
   void Mutate(Arguments& arguments);
@@ -74,6 +89,12 @@ class CommandGrammar {
   uint64_t now_ms_;
   Random& random_;
   Scope scope_;
+  Bytes suffix_;
+  std::vector<Bytes> keys_;
+  Bytes focus_;
+  char focus_type_ = 0;          ///< As in patterns; 0: it is probably absent.
+  bool focus_is_named_ = false;  ///< By the command that is being drawn.
+  uint64_t resized_by_ = 1;      ///< How many members that command names.
 };
 
 /// A glob pattern that matches exactly the names that start with `prefix`.

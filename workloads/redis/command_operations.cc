@@ -88,7 +88,7 @@ bool CommandOperations::Has(OperationKind kind) {
 
 CommandOperations::Client& CommandOperations::ClientOf(uint32_t index) {
   if (const auto found = clients_.find(index); found != clients_.end()) return found->second;
-  KeyspaceClient keyspace(prefix_ + "private/" + std::to_string(index), index);
+  KeyspaceClient keyspace(prefix_ + "private/" + std::to_string(index) + "/", index);
   return clients_.emplace(index, Client{.keyspace = std::move(keyspace)}).first->second;
 }
 

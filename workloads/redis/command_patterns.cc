@@ -43,7 +43,7 @@ constexpr ArgumentClass kArgumentClasses[] = {
     {"limit", "|LIMIT,%index,%count", "LIMIT,%index,-1"},
     {"side", "LEFT|RIGHT", "left|UP"},
     {"seconds", "1|1|2|1000", kTimes},
-    {"ms", "1|20|100|300|1000|100000", kTimes},
+    {"ms", "1|2|5|20|100|300|1000|100000", kTimes},
     {"at_s", "@s", kTimes},
     {"at_ms", "@ms", kTimes},
     {"when", "||||NX|XX|GT|LT", "NX,GT|XX,LT|GT,LT|%text"},
@@ -76,7 +76,7 @@ constexpr ArgumentClass kArgumentClasses[] = {
     {"database", "14|14|14|14|16", kIntegers, true},
     {"wait", "0.001|0.001|0.01|0.01|-1|x", kFloats, true},
     {"block", "5|5|5|-1", kIntegers, true},
-    {"all_or_none", "0|100|-1", kIntegers, true},
+    {"all_or_none", "0|10000|-1", kIntegers, true},
 };
 
 constexpr std::string_view kFills[] = {
@@ -92,6 +92,22 @@ constexpr std::string_view kFills[] = {
     "ZADD $z 0 a 0 c 0 #stem 0 #stem 0 #stem 0 %member",
     "GEOADD $z %point a %point b %point %member %point %member",
     "XADD $x 1-1|2-* a %value",
+};
+
+constexpr std::string_view kEndings[] = {
+    "DEL|UNLINK $k",
+    "DEL $k",
+    "PEXPIREAT $k 1",
+    "RENAME $k $s2|$m2|$l2|$z2|$x2",
+};
+
+constexpr std::string_view kResizings[] = {
+    "SETRANGE $s 255|600 #long",  "PFADD $p #nth ...",
+    "HSET $h #nth,1 ...",         "HSET $h #nth,%value ...",
+    "HDEL $h #nth ...",           "HPEXPIRE $h %ms FIELDS #count #nth ...",
+    "SADD|SADD|SREM $m #nth ...", "RPUSH|LPUSH $l #nth|a ...",
+    "ZADD $z 0,#nth ...",         "ZADD $z 1,#nth|2,#nth|2.5,#nth ...",
+    "ZREM $z #nth ...",           "XADD $x 5-* a 1",
 };
 
 constexpr std::string_view kGroupFills[] = {
@@ -322,6 +338,14 @@ const ArgumentClass& ClassNamed(std::string_view name) {
 
 Patterns Fills() {
   return kFills;
+}
+
+Patterns Endings() {
+  return kEndings;
+}
+
+Patterns Resizings() {
+  return kResizings;
 }
 
 Patterns GroupFills() {

@@ -12,10 +12,11 @@
 ///   $p                     likewise, a HyperLogLog
 ///   $k                     any key
 ///   $*                     a glob for all keys
-///   $text                  `text` behind the prefix of the keys
+///   $text                  `text` between the prefix and the suffix of the keys
 ///   %name                  a word of an ArgumentClass
 ///   #long #stem #edge      a long value; one of three members too long for a row's key; a word about as long as a key
 ///   #dump #library         a payload for RESTORE, sometimes damaged behind its checksum; kLibrary
+///   #nth #count            in Resizings(): one of many members; how many the command names
 ///   @s @ms                 a time near the present, in seconds or milliseconds since 1970
 ///   _                      the empty string
 namespace orrery::command_patterns {
@@ -40,6 +41,11 @@ const ArgumentClass& ClassNamed(std::string_view name);
 
 /// Each gives a key, its second word, a value of its type.
 Patterns Fills();
+/// Each makes the key `$k` absent.
+Patterns Endings();
+/// Each adds many members to a key, or removes many. A final `...` repeats the word before it; without one, the whole
+/// command is repeated.
+Patterns Resizings();
 /// Follow a fill of a stream, with that stream for `$x`.
 Patterns GroupFills();
 /// They concern only their keys, and depend on the time only through keys that expire.

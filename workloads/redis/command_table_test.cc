@@ -39,7 +39,7 @@ std::set<Bytes> SuccessfulCommands() {
     CommandGrammar grammar("k/", now_ms, random);
     const RedisWords scan = grammar.DrawScan();
     for (const RedisCommands& commands :
-         {now_ms % 5000 == 0 ? grammar.DrawPopulation() : grammar.DrawTransaction(), grammar.DrawFlush(kDatabase),
+         {now_ms % 5000 == 0 ? grammar.DrawPopulation() : grammar.DrawSequence(true), grammar.DrawFlush(kDatabase),
           RedisCommands{grammar.DrawSingle(), grammar.DrawChangeOf(scan), scan}}) {
       const std::vector<RedisAnswer> replies = reference.Run({.commands = commands}, now_ms);
       for (size_t i = 0; i < commands.size(); ++i) {
@@ -78,7 +78,7 @@ TEST_CASE("Redis workload: drawn commands write no key that an inventory would m
   CommandGrammar grammar("k[*/", 1000, random);
   const std::vector<Bytes> known = CommandGrammar::Keys("k[*/");
   for (int i = 0; i < 1000; ++i) {
-    reference.Run({.commands = grammar.DrawTransaction()}, 1000);
+    reference.Run({.commands = grammar.DrawSequence(true)}, 1000);
     const auto keys = reference.Run({.commands = {{"KEYS", "*"}, {"KEYS", GlobOfPrefix("k[*/")}}}, 1000);
     REQUIRE(keys[0] == keys[1]);
     for (const RedisAnswer& key : keys[0].parts) REQUIRE(std::count(known.begin(), known.end(), key.text) == 1);

@@ -10,6 +10,7 @@ namespace {
 
 constexpr const char* kGroupName = "workers";
 constexpr const char* kAllPending = "1000000";
+constexpr size_t kEntriesPerRead = 2;
 
 Bytes ConsumerOf(const GroupOperations::Access& access) {
   return "consumer" + std::to_string(access.client.index);
@@ -64,21 +65,36 @@ Status GroupOperations::Run(const Access& access, const Operation& operation) {
   if (percent < 10) return Inspect(access, visit);
   if (percent < 35) return Claim(access, visit, random);
   for (uint64_t left = random.Below(3); left > 0; --left) {
-    ORRERY_ASSIGN_OR_RETURN(const RedisAnswer id, visit.Ask({"XADD", key_, "*", "job", "1"}, access.deadline));
-    Require(added_.insert(id.text).second, id.text, "was added twice");
+    ++open_adds_;
+    const Result<RedisAnswer> id = visit.Ask({"XADD", key_, "*", "job", "1"}, access.deadline);
+    if (id.code() != StatusCode::kUnknownOutcome) --open_adds_;
+    ORRERY_RETURN_IF_ERROR(id.status());
+    Require(added_.insert(id->text).second, id->text, "was added twice");
   }
   return Read(access, visit, random);
 }
 
 Status GroupOperations::Read(const Access& access, RedisVisit& visit, Random& random) {
-  const RedisWords read = {"XREADGROUP", "GROUP", kGroupName, ConsumerOf(access), "COUNT", "2", "BLOCK", "100",
-                           "STREAMS",    key_,    ">"};
-  ORRERY_ASSIGN_OR_RETURN(const RedisAnswer reply, visit.Ask(read, access.deadline));
-  if (reply.kind == RedisAnswer::Kind::kNothing) return Status::Ok();
-  if (reply.parts.size() != 1 || reply.parts[0].parts.size() != 2) return MalformedGroupReply(reply);
-  ORRERY_PROBE(access.client.runtime.probes, "redis.group.delivered");
-  const std::vector<Bytes> ids = EntryIdsIn(reply.parts[0].parts[1]);
-  for (const Bytes& id : ids) NoteDelivery(id, 1);
+  const RedisWords read = {
+      "XREADGROUP", "GROUP", kGroupName, ConsumerOf(access), "COUNT", std::to_string(kEntriesPerRead), "BLOCK", "100",
+      "STREAMS",    key_,    ">"};
+  const std::set<Bytes> added_before = added_;
+  const std::set<Bytes> passed_before = passed_;
+  ++open_reads_;
+  const Result<RedisAnswer> reply = visit.Ask(read, access.deadline);
+  if (reply.code() != StatusCode::kUnknownOutcome) --open_reads_;
+  ORRERY_RETURN_IF_ERROR(reply.status());
+  std::vector<Bytes> ids;
+  if (reply->kind != RedisAnswer::Kind::kNothing) {
+    if (reply->parts.size() != 1 || reply->parts[0].parts.size() != 2) return MalformedGroupReply(*reply);
+    ORRERY_PROBE(access.client.runtime.probes, "redis.group.delivered");
+    ids = EntryIdsIn(reply->parts[0].parts[1]);
+  }
+  for (const Bytes& id : ids) {
+    NoteDelivery(id, 1);
+    Require(!passed_before.contains(id), id, "was delivered after a read had left it out");
+  }
+  if (ids.size() < kEntriesPerRead) passed_.insert(added_before.begin(), added_before.end());
   return AcknowledgeMost(access, visit, ids, random);
 }
 
@@ -125,6 +141,7 @@ Status GroupOperations::AcknowledgeMost(const Access& access, RedisVisit& visit,
 Status GroupOperations::Inspect(const Access& access, RedisVisit& visit) {
   std::set<Bytes> missing = added_;
   const auto delivered_before = deliveries_;
+  const std::set<Bytes> passed_before = passed_;
   const std::set<Bytes> acknowledged_before = acknowledged_;
   const RedisCommands commands = {
       {"XINFO", "GROUPS", key_}, {"XPENDING", key_, kGroupName, "-", "+", kAllPending}, {"XRANGE", key_, "-", "+"}};
@@ -135,6 +152,8 @@ Status GroupOperations::Inspect(const Access& access, RedisVisit& visit) {
   const std::vector<Bytes> pending = EntryIdsIn(replies[1]);
   bool delivered = last_delivered != "0-0";
   int64_t lag = 0;
+  size_t unacknowledged_adds = 0;
+  size_t unseen_deliveries = 0;
   for (const Bytes& id : EntryIdsIn(replies[2])) {
     missing.erase(id);
     if (std::ranges::find(pending, id) != pending.end()) {
@@ -144,6 +163,12 @@ Status GroupOperations::Inspect(const Access& access, RedisVisit& visit) {
       Require(acks_sent_[id] > 0, id, "is not pending, although no client has acknowledged it");
     }
     Require(delivered || !delivered_before.contains({id, 1}), id, "counts as undelivered, although it was delivered");
+    Require(delivered || !passed_before.contains(id), id, "is undelivered, although a read has found nothing more");
+    if (!added_.contains(id)) Require(++unacknowledged_adds <= open_adds_, id, "was added by no client");
+    if (delivered && !deliveries_.contains({id, 1})) {
+      Require(++unseen_deliveries <= kEntriesPerRead * open_reads_, id,
+              "counts as delivered, although no client read it");
+    }
     if (!delivered) ++lag;
     if (id == last_delivered) delivered = false;
   }

@@ -11,7 +11,8 @@ namespace orrery {
 
 /// The operations of RedisWorkload on one consumer group, in which every client is a consumer: add, read, claim,
 /// acknowledge and inspect. Each delivery of an entry goes to one consumer, an entry is pending from its first delivery
-/// until it is acknowledged, and none is lost. Functions with an Access suspend, and fail as RedisVisit::Ask.
+/// until it is acknowledged, and none is lost. None is added, delivered or left out of a read without a cause.
+/// Functions with an Access suspend, and fail as RedisVisit::Ask.
 class GroupOperations {
  public:
   using Access = CommandOperations::Access;
@@ -38,9 +39,13 @@ class GroupOperations {
   bool created_ = false;
   // By the IDs of entries.
   std::set<Bytes> added_;
+  std::set<Bytes> passed_;                          ///< They were added before a read that found nothing more.
   std::set<std::pair<Bytes, int64_t>> deliveries_;  ///< With the entry's delivery count.
   std::map<Bytes, int> acks_sent_;                  ///< But for those that certainly had no effect.
   std::set<Bytes> acknowledged_;
+  // The commands that are under way or have an unknown outcome.
+  size_t open_adds_ = 0;
+  size_t open_reads_ = 0;
   std::string violation_;
 };
 

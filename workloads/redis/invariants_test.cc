@@ -2,7 +2,9 @@
 
 #include "workloads/redis/channel_invariant.h"
 #include "workloads/redis/keyspace_invariant.h"
+#include "workloads/redis/redis_user.h"
 #include "workloads/redis/stream_invariant.h"
+#include "workloads/redis/watch_model.h"
 
 namespace orrery {
 namespace {
@@ -38,7 +40,7 @@ TEST_CASE("KeyspaceInvariant: a key expires at its millisecond") {
 TEST_CASE("KeyspaceInvariant: a single command may fall on either side of an expiry within its interval") {
   const auto holds = [](const Bytes& reply, uint64_t until_ms) {
     KeyspaceInvariant invariant = Populated();
-    invariant.OnCommand(Only({"INCR", "n"}), Reply(reply), until_ms);
+    invariant.OnCommands(Only({"INCR", "n"}), {Reply(reply)}, 1000, until_ms);
     return invariant.violation().empty();
   };
   CHECK(holds(":6", 2500));
@@ -78,9 +80,9 @@ TEST_CASE("KeyspaceInvariant: a transaction with an unknown outcome is applied w
 TEST_CASE("KeyspaceInvariant: the server may choose any existing member, and SPOP removes that one") {
   for (const Bytes member : {"a", "b"}) {
     KeyspaceInvariant invariant = Populated();
-    invariant.OnCommand(Only({"SPOP", "m"}), Reply("+" + member), 1000);
+    invariant.OnCommands(Only({"SPOP", "m"}), {Reply("+" + member)}, 1000, 1000);
     CHECK(invariant.violation().empty());
-    invariant.OnCommand(Only({"SRANDMEMBER", "m"}), Reply("+" + member), 1000);
+    invariant.OnCommands(Only({"SRANDMEMBER", "m"}), {Reply("+" + member)}, 1000, 1000);
     CHECK_FALSE(invariant.violation().empty());
 
     KeyspaceInvariant unknown = Populated();
@@ -89,14 +91,63 @@ TEST_CASE("KeyspaceInvariant: the server may choose any existing member, and SPO
   }
 }
 
-TEST_CASE("KeyspaceInvariant: a pipeline runs in order, and is undecided if a key expires meanwhile") {
-  const RedisRequest pipeline{.commands = {{"SET", "p", "1"}, {"INCR", "p"}}};
-  KeyspaceInvariant invariant = Populated();
-  CHECK(invariant.OnPipeline(pipeline, {Reply("+OK"), Reply(":2")}, 1100, 1200));
-  CHECK(invariant.violation().empty());
-  CHECK(invariant.OnPipeline(pipeline, {Reply("+OK"), Reply(":3")}, 1200, 1300));
-  CHECK(invariant.violation().starts_with("INCR p returned '3'"));
-  CHECK_FALSE(Populated().OnPipeline(pipeline, {Reply("+OK"), Reply(":2")}, 1900, 2100));
+TEST_CASE("KeyspaceInvariant: a pipeline runs in order, and a key expires once between its commands") {
+  const auto holds = [](const std::vector<Bytes>& lines, uint64_t until_ms) {
+    std::vector<RedisAnswer> replies;
+    for (const Bytes& line : lines) replies.push_back(Reply(line));
+    KeyspaceInvariant invariant = Populated();
+    CHECK(invariant.OnCommands({.commands = RedisCommands(3, {"INCR", "n"})}, replies, 1100, until_ms));
+    return invariant.violation().empty();
+  };
+  CHECK(holds({":6", ":7", ":8"}, 1200));
+  CHECK(holds({":6", ":1", ":2"}, 2100));
+  CHECK_FALSE(holds({":6", ":1", ":2"}, 1200));
+  CHECK_FALSE(holds({":6", ":8", ":9"}, 2100));
+  CHECK_FALSE(holds({":6", ":1", ":1"}, 2100));
+}
+
+TEST_CASE("WatchModel: EXEC must be aborted after a change or an expiry, and only then") {
+  RedisReference state = Populated().reference();
+  WatchModel watch;
+  const auto run = [&](const RedisWords& words) {
+    state.Run(Only(words), 1100);
+    watch.OnCommands({words}, state, 1100);
+  };
+  for (const char* key : {"n", "m", "absent"}) watch.OnWatch(key, state, 1000, 1010);
+  run({"SET", "other", "1"});
+  CHECK(watch.JudgeExecution(state, 1999).empty());
+  CHECK_FALSE(watch.JudgeAbort(state, 1999).empty());
+  CHECK_FALSE(watch.JudgeExecution(state, 2000).empty());
+  CHECK(watch.JudgeAbort(state, 2000).empty());
+  run({"SET", "absent", "1"});
+  CHECK_FALSE(watch.JudgeExecution(state, 1200).empty());
+  run({"DEL", "absent"});
+  CHECK(watch.JudgeExecution(state, 1200).empty());
+  run({"SADD", "m", "c"});
+  run({"SREM", "m", "c"});
+  watch.OnWatch("m", state, 1100, 1100);
+  CHECK(watch.JudgeExecution(state, 1200) == "EXEC ran, although the watched key 'm' had changed");
+}
+
+TEST_CASE("CheckAsUser: what the grants cover is answered, and nothing else is read or changed") {
+  const std::vector<RedisUser> users = KeyspaceUsers("u", "k/", 1);
+  const auto judge = [&](const Bytes& user, const RedisWords& words, const Bytes& reply) {
+    RedisReference state(1);
+    state.Run(Only({"MSET", "k/s1", "1", "k/s2", "2"}), 1000);
+    RedisRequest request = Only(words);
+    request.user = &*std::ranges::find(users, user, &RedisUser::name);
+    const std::string wrong = CheckAsUser(state, request, {Reply(reply)}, 1000);
+    return wrong.substr(std::min(wrong.size(), wrong.find("although")));
+  };
+  CHECK(judge("u-reader", {"GET", "k/s2"}, "+2") == "");
+  CHECK(judge("u-reader", {"GET", "k/s2"}, "-NOPERM no") == "although the user's grants cover it");
+  CHECK(judge("u-reader", {"DEL", "k/s2"}, "-NOPERM no") == "");
+  CHECK(judge("u-reader", {"DEL", "k/s2"}, ":1") == "although it changes a key that the user may not write");
+  CHECK(judge("u-mostly-writer", {"SET", "k/s2", "3"}, "+OK") == "");
+  CHECK(judge("u-mostly-writer", {"INCR", "k/s2"}, ":3") ==
+        "although its reply depends on a key that the user may not read");
+  CHECK(judge("u-narrow", {"EXISTS", "k/m2"}, ":0") == "although the user has no grant on 'k/m2'");
+  CHECK(judge("u-narrow", {"MOVE", "k/s1", "14"}, ":1") == "although it changes a key that the user may not write");
 }
 
 TEST_CASE("ChannelInvariant: messages may be lost, but not invented, repeated, reordered or miscounted") {
@@ -149,6 +200,10 @@ TEST_CASE("StreamInvariant: ids grow, and entries stay and appear once") {
   SUBCASE("repeated") {
     invariant.OnRead(second.id, {{.id = {6, 0}, .value = "a"}}, invariant.newest());
     CHECK(invariant.violation() == "entry 6-0 repeats 5-0");
+  }
+  SUBCASE("added behind a reader") {
+    invariant.OnAdded({.id = {4, 0}, .value = "c"}, {});
+    CHECK(invariant.violation() == "entry 4-0 was missing from an earlier read");
   }
   SUBCASE("refused") {
     invariant.OnRefused("b");

@@ -1,8 +1,10 @@
 #include "workloads/redis/keyspace_invariant.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "runtime/base/assert.h"
+#include "workloads/redis/redis_user.h"
 
 namespace orrery {
 
@@ -19,46 +21,70 @@ void KeyspaceInvariant::Advance(uint64_t now_ms) {
 void KeyspaceInvariant::OnTransaction(const RedisRequest& request, const std::vector<RedisAnswer>& replies,
                                       uint64_t now_ms) {
   ORRERY_ASSERT(settled());
-  Report(reference_.Check(request, replies, now_ms));
+  Report(CheckAsUser(reference_, request, replies, now_ms));
   Advance(now_ms);
 }
 
-void KeyspaceInvariant::OnCommand(const RedisRequest& request, const RedisAnswer& reply,
-                                  std::optional<uint64_t> until_ms) {
-  ORRERY_ASSERT(settled());
-  pending_ = Pending{.request = request, .reply = reply};
-  if (!until_ms) return;
-  std::string mismatches;
-  std::vector<RedisReference> states = StatesAfter(*until_ms, 0, mismatches);
-  if (states.size() > 1 && reference_.Writes(request.commands)) return;
-  if (states.empty()) {
-    Report(mismatches);
-  } else {
-    reference_ = std::move(states.front());
-  }
-  Advance(*until_ms);
-}
-
-bool KeyspaceInvariant::OnPipeline(const RedisRequest& request, const std::vector<RedisAnswer>& replies,
-                                   uint64_t from_ms, uint64_t until_ms) {
+bool KeyspaceInvariant::OnCommands(const RedisRequest& request, const std::vector<RedisAnswer>& replies,
+                                   uint64_t from_ms, std::optional<uint64_t> until_ms) {
   ORRERY_ASSERT(settled());
   Advance(from_ms);
-  for (size_t i = 0; i < replies.size(); ++i) {
-    if (!reference_.ExpiriesIn(from_ms, until_ms).empty()) return false;
-    Report(reference_.Check({.commands = {request.commands[i]}, .protocol = request.protocol}, {replies[i]}, from_ms));
+  pending_ = Pending{.request = request, .replies = replies};
+  if (!until_ms) return true;
+  std::string mismatches;
+  std::optional<std::vector<RedisReference>> states = StatesAfterReplies(*until_ms, mismatches);
+  if (!states) return false;
+  if (states->size() > 1 && reference_.Writes(request.commands)) return true;
+  if (states->empty()) {
+    Report(mismatches);
+  } else {
+    reference_ = std::move(states->front());
   }
-  Advance(until_ms);
+  Advance(*until_ms);
   return true;
+}
+
+void KeyspaceInvariant::OnDenied(const RedisRequest& request) {
+  Report(CheckDenial(reference_, request));
 }
 
 void KeyspaceInvariant::OnUnknown(const RedisRequest& request) {
   ORRERY_ASSERT(settled());
-  if (reference_.Writes(request.commands)) pending_ = Pending{.request = request, .reply = std::nullopt};
+  if (reference_.Writes(request.commands)) pending_ = Pending{.request = request, .replies = std::nullopt};
 }
 
-std::vector<RedisReference> KeyspaceInvariant::StatesAfter(uint64_t until_ms, uint64_t written_ms,
-                                                           std::string& mismatches) {
-  const auto& [request, reply] = *pending_;
+std::optional<std::vector<RedisReference>> KeyspaceInvariant::StatesAfterReplies(uint64_t until_ms,
+                                                                                 std::string& mismatches) const {
+  constexpr size_t kStatesMax = 32;
+  // Each with the earliest time at which the next command may run.
+  std::vector<std::pair<RedisReference, uint64_t>> states;
+  states.emplace_back(reference_, now_ms_);
+  RedisRequest one = pending_->request;
+  for (size_t i = 0; i < pending_->replies->size() && !states.empty(); ++i) {
+    one.commands = {pending_->request.commands[i]};
+    mismatches.clear();
+    for (auto& [before, from_ms] : std::exchange(states, {})) {
+      std::set<uint64_t> times = before.ExpiriesIn(from_ms, until_ms, one.commands.front());
+      times.insert(from_ms);
+      for (const uint64_t time : times) {
+        RedisReference& after = states.emplace_back(before, time).first;
+        const std::string mismatch = CheckAsUser(after, one, {(*pending_->replies)[i]}, time);
+        if (!mismatch.empty()) mismatches += (mismatches.empty() ? "" : "; ") + mismatch;
+        const auto covers = [&](const auto& other) {
+          return other.second <= time && other.first.rows() == after.rows();
+        };
+        if (!mismatch.empty() || std::any_of(states.begin(), states.end() - 1, covers)) states.pop_back();
+      }
+      if (states.size() > kStatesMax) return std::nullopt;
+    }
+  }
+  std::vector<RedisReference> references;
+  for (auto& [state, time] : states) references.push_back(std::move(state));
+  return references;
+}
+
+std::vector<RedisReference> KeyspaceInvariant::StatesAfterUnknown(uint64_t until_ms, uint64_t written_ms) {
+  const RedisRequest& request = pending_->request;
   std::vector<RedisReference> states;
   // Without a reply, nobody knows which of the commands were refused an expiry of a field.
   const auto run_each_way = [this, &states](RedisRequest way, uint64_t time) {
@@ -74,15 +100,10 @@ std::vector<RedisReference> KeyspaceInvariant::StatesAfter(uint64_t until_ms, ui
     return states;
   }
   const RedisWords& words = request.commands.front();
-  std::set<uint64_t> times = reference_.ExpiriesIn(now_ms_, until_ms);
+  std::set<uint64_t> times = reference_.ExpiriesIn(now_ms_, until_ms, words);
   times.insert(now_ms_);
   for (const uint64_t time : times) {
-    if (reply) {
-      const std::string mismatch = states.emplace_back(reference_).Check(request, {*reply}, time);
-      if (mismatch.empty()) continue;
-      states.pop_back();
-      mismatches += (mismatches.empty() ? "" : "; ") + mismatch;
-    } else if (words[0] == "SPOP" && words.size() == 2) {
+    if (words[0] == "SPOP" && words.size() == 2) {
       for (const Bytes& member : reference_.Candidates(words, time)) {
         states.emplace_back(reference_).Run({.commands = {{"SREM", words[1], member}}}, time);
       }
@@ -108,7 +129,9 @@ bool KeyspaceInvariant::OnInventory(const RedisRequest& request, const std::vect
     }
     mismatches.insert(0, "if it had no effect: ");
   }
-  for (RedisReference& state : StatesAfter(now_ms, written_ms, mismatches)) {
+  auto states = in_doubt() ? StatesAfterUnknown(now_ms, written_ms) : StatesAfterReplies(now_ms, mismatches);
+  if (!states) return false;
+  for (RedisReference& state : *states) {
     const std::string mismatch = state.Check(request, replies, now_ms);
     if (mismatch.empty()) {
       reference_ = std::move(state);

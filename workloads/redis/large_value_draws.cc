@@ -20,8 +20,12 @@ RespCommand LargeValueDraws::Fill(RedisType type) {
   return words;
 }
 
+Bytes LargeValueDraws::LongKey() const {
+  return key_ + Bytes(kRedisStemBytes - 40 - key_.size(), 'k');
+}
+
 Bytes LargeValueDraws::Key() {
-  return random_.Chance(0.9) ? key_ : key_ + Bytes(kRedisStemBytes - 40 - key_.size(), 'k');
+  return random_.Chance(0.9) ? key_ : LongKey();
 }
 
 Bytes LargeValueDraws::Text(int64_t bytes_max) {

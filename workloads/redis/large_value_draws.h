@@ -16,6 +16,7 @@ class LargeValueDraws {
   LargeValueDraws(Random random, int64_t scale, Bytes key) : random_(random), scale_(scale), key_(std::move(key)) {}
 
   RespCommand Draw(RedisType type);
+  Bytes LongKey() const;
   /// A command that brings `key` to its full size.
   RespCommand Fill(RedisType type);
 

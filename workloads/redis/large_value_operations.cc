@@ -26,13 +26,29 @@ Status LargeValueOperations::Run(const CommandOperations::Access& access, const 
   if (value.reference.rows().empty()) request.commands.push_back(draws.Fill(type));
   for (int64_t left = random.Between(1, 5); left > 0; --left) request.commands.push_back(draws.Draw(type));
   for (RedisWords& words : request.commands) boost::to_upper(words.front(), std::locale::classic());
+  if (value.if_applied) {
+    request.commands.clear();
+    for (const Bytes& key : {value.key, draws.LongKey()}) {
+      request.commands.push_back(type == RedisType::kString ? RedisWords{"GET", key}
+                                 : type == RedisType::kList ? RedisWords{"LRANGE", key, "0", "-1"}
+                                                            : RedisWords{"ZRANGE", key, "0", "-1", "WITHSCORES"});
+    }
+  }
   const Result<std::vector<RedisAnswer>> replies = link.Transact(request.commands, access.deadline);
-  if (replies.ok()) {
+  if (replies.code() == StatusCode::kUnknownOutcome && !value.if_applied) {
+    value.if_applied = value.reference;
+    value.if_applied->Run(request, kNowMs);
+  } else if (replies.ok()) {
     ORRERY_PROBE(access.client.runtime.probes, "redis.large_value.judged");
     std::string wrong = value.reference.Check(request, *replies, kNowMs);
+    if (value.if_applied) {
+      if (wrong.empty()) return Status::Ok();
+      value.reference = *std::exchange(value.if_applied, {});
+      wrong = value.reference.Check(request, *replies, kNowMs);
+    }
     if (violation_.empty()) violation_ = std::move(wrong);
   }
-  if (replies.ok() || replies.code() == StatusCode::kTimeout) values_[{access.client.index, type}] = std::move(value);
+  values_[{access.client.index, type}] = std::move(value);
   return replies.status();
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -12,7 +13,8 @@ namespace orrery {
 
 /// The operation of RedisWorkload on strings in pages, sparse lists and indexed sorted sets. Each client keeps one
 /// value of each kind, and every reply must be that of a reference which stores them in the simple layout. After an
-/// unknown outcome the client moves on to a fresh key.
+/// unknown outcome the next replies must fit the value before or after it. In the first case the write may still
+/// arrive, so the client moves on to a fresh key.
 class LargeValueOperations {
  public:
   static constexpr OperationKind kKind = OperationKind::kCleanUp;
@@ -28,6 +30,7 @@ class LargeValueOperations {
   struct Value {
     Bytes key;
     RedisReference reference{0, RedisReference::Layout::kSimple};
+    std::optional<RedisReference> if_applied;  ///< Set while the outcome of a write is unknown.
   };
 
   Bytes prefix_;

@@ -20,6 +20,22 @@ TEST_CASE("Locks: one after the other is right, two at a time is not") {
   CHECK(law.Judge() == "client 3 acquired lock 1 at 299 ms, while client 2 held it from 200 to 300");
 }
 
+TEST_CASE("Locks: a denial needs a holder, or a claim with an unknown outcome") {
+  LockLaw law;
+  const LockLaw::Claim held = law.Asked(1, 100);
+  law.Granted(held, 1000);
+  law.Denied(law.Asked(1, 100), 1099);
+  CHECK(law.JudgeDenials().empty());
+  law.Released(held);
+  law.Failed(law.Asked(1, 100));
+  law.Denied(law.Asked(1, 100), 1050);
+  CHECK(law.JudgeDenials() == "lock 1 was refused at 1050 ms, when nobody held it");
+  law.Asked(1, 100);
+  CHECK(law.JudgeDenials().empty());
+  law.Denied(law.Asked(1, 100), 1150);
+  CHECK_FALSE(law.JudgeDenials().empty());
+}
+
 TEST_CASE("Boards: scores rise, the best comes first, and nobody is forgotten") {
   const auto judge = [](const std::vector<std::pair<uint32_t, uint64_t>>& players, uint64_t count) {
     BoardLaw law;
@@ -38,7 +54,19 @@ TEST_CASE("Boards: scores rise, the best comes first, and nobody is forgotten") 
   CHECK(judge({{1, 30}, {2, 20}, {1, 10}}, 3) == "board 0 lists player 1 twice");
   CHECK(judge({{1, 40}, {2, 20}}, 2) == "board 0 lists player 1 with score 40, which no client submitted");
   CHECK(judge({{1, 10}}, 1) ==
-        "board 0 does not list player 2 with score 20 or higher, although that score was acknowledged");
+        "board 0 does not list player 2 with score 20 or higher, although that score was acknowledged or seen");
+}
+
+TEST_CASE("Boards: a score that was seen stays, and one that was refused is never seen") {
+  BoardLaw law;
+  law.Tried(0, 1, 10);
+  law.Seen(0, law.Reached(0), {{1, 10}}, 1);
+  REQUIRE(law.Judge().empty());
+  BoardLaw refused = law;
+  refused.Refused(0, 1, 10);
+  CHECK(refused.Judge() == "board 0 listed the score 10, which was refused");
+  law.Seen(0, law.Reached(0), {}, 0);
+  CHECK(law.Judge().starts_with("board 0 does not list player 1"));
 }
 
 /// Elements 1 to 4 of client 7 are in; 5 may be, 6 is not.
@@ -52,8 +80,8 @@ QueueLaw Filled() {
 
 TEST_CASE("Queues: all comes out once, in order, or is left") {
   QueueLaw law = Filled();
-  law.Taken(0, 1, 1);
-  law.Taken(0, 2, 2);
+  law.Taken(0, 1, 1, law.Now());
+  law.Taken(0, 2, 2, law.Now());
   law.Left(0, {5, 3, 4});
   CHECK(law.Judge().kind.empty());
 }
@@ -74,11 +102,29 @@ TEST_CASE("Queues: what is lost, comes twice, from nowhere or too early is told"
           law.PerhapsTaken(0);
         }).empty());
   CHECK(judge([](QueueLaw& law) {
-          law.Taken(0, 1, 1);
+          law.Taken(0, 1, 1, law.Now());
           law.Left(0, {1, 2, 3, 4});
         }) == "twice");
   CHECK(judge([](QueueLaw& law) { law.Left(0, {1, 2, 3, 4, 6}); }) == "garbage");
   CHECK(judge([](QueueLaw& law) { law.Left(0, {1, 3, 2, 4}); }) == "order");
+}
+
+TEST_CASE("Queues: a pop passes over no element, unless another pop may have taken it") {
+  QueueLaw law = Filled();
+  const uint64_t early = law.Now();
+  SUBCASE("found nothing") {
+    law.FoundEmpty(0, law.Now());
+    law.Taken(0, 1, 1, law.Now());
+    CHECK(law.Judge().kind == "skipped");
+  }
+  SUBCASE("took a later one") {
+    law.Taken(0, 2, 2, law.Now());
+    QueueLaw concurrent = law;
+    concurrent.Taken(0, 1, 1, early);
+    CHECK(concurrent.Judge().kind.empty());
+    law.Taken(0, 1, 1, law.Now());
+    CHECK(law.Judge().kind == "skipped");
+  }
 }
 
 RedisAnswer Number(int64_t number) {

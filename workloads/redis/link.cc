@@ -1,6 +1,5 @@
 #include "workloads/redis/link.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace orrery {
@@ -17,18 +16,25 @@ Result<std::vector<RedisAnswer>> RedisLink::Exchange(const RedisCommands& comman
   return replies;
 }
 
-Result<std::vector<RedisAnswer>> RedisLink::Transact(RedisCommands commands, Deadline deadline) {
-  const size_t count = commands.size();
+Result<RedisAnswer> RedisLink::Execute(RedisCommands commands, Deadline deadline) {
   commands.insert(commands.begin(), RedisWords{"MULTI"});
   commands.push_back({"EXEC"});
   ORRERY_ASSIGN_OR_RETURN(std::vector<RedisAnswer> replies, Exchange(commands, deadline));
-  for (const RedisAnswer& reply : replies) ORRERY_RETURN_IF_ERROR(reply.Outcome());
-  const auto queued = [](const RedisAnswer& reply) { return reply.Is("QUEUED"); };
-  if (!std::all_of(replies.begin() + 1, replies.end() - 1, queued) || replies.back().parts.size() != count) {
-    return Status(StatusCode::kCorruption,
-                  "not all commands of a transaction were queued; EXEC returned " + replies.back().ToString());
+  for (size_t i = 0; i + 1 < replies.size(); ++i) {
+    ORRERY_RETURN_IF_ERROR(replies[i].Outcome());
+    if (i == 0 || replies[i].Is("QUEUED")) continue;
+    return Status(StatusCode::kCorruption, "a command after MULTI returned " + replies[i].ToString());
   }
-  return std::move(replies.back().parts);
+  ORRERY_RETURN_IF_ERROR(ClusterErrorIn(replies.back()));
+  return std::move(replies.back());
+}
+
+Result<std::vector<RedisAnswer>> RedisLink::Transact(RedisCommands commands, Deadline deadline) {
+  const size_t count = commands.size();
+  ORRERY_ASSIGN_OR_RETURN(RedisAnswer reply, Execute(std::move(commands), deadline));
+  ORRERY_RETURN_IF_ERROR(reply.Outcome());
+  if (reply.parts.size() != count) return Status(StatusCode::kCorruption, "EXEC returned " + reply.ToString());
+  return std::move(reply.parts);
 }
 
 Status ClusterErrorIn(const RedisAnswer& reply) {

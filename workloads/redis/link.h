@@ -16,7 +16,10 @@ struct RedisLink {
   /// Sends a pipeline and returns a reply for each command, errors included. Suspends. kUnknownOutcome: a reply is
   /// missing. kCorruption: one is malformed.
   Result<std::vector<RedisAnswer>> Exchange(const RedisCommands& commands, Deadline deadline);
-  /// Sends the commands between MULTI and EXEC, and returns a reply for each. Suspends. Errors as of RedisVisit::Ask.
+  /// Sends the commands between MULTI and EXEC, and returns the reply to EXEC, which may be nil or an error. Suspends.
+  /// Errors as of Exchange, and those of ClusterErrorIn.
+  Result<RedisAnswer> Execute(RedisCommands commands, Deadline deadline);
+  /// The same, but EXEC must run. Returns a reply for each command. Suspends. Errors as of RedisVisit::Ask.
   Result<std::vector<RedisAnswer>> Transact(RedisCommands commands, Deadline deadline);
 };
 

@@ -26,15 +26,25 @@ using StoredRows = std::map<Bytes, Bytes>;
 constexpr char kOwnedPrefix[] = "owned";
 constexpr int kRoundsOfAllCommands = 6;
 
-/// Any password is right. "reader" may read everything, "owner" may also write keys that start with kOwnedPrefix, and
-/// every other user may do everything.
+std::vector<RedisUser> DrawnUsers() {
+  return KeyspaceUsers("drawn", kOwnedPrefix, KeyspaceClient::DatabaseOf(0));
+}
+
+/// Any password is right. "reader" may read everything, the DrawnUsers have their grants, and "root" may do everything.
 class TestUsers final : public Authority {
  public:
   Result<std::shared_ptr<const Rights>> RightsOf(const Principal& principal) const override {
     auto rights = std::make_shared<Rights>(principal.user);
-    rights->Add(DataKind::kRedis, std::nullopt, "", kMayRead);
-    if (principal.user == "owner") rights->Add(DataKind::kRedis, std::nullopt, kOwnedPrefix, kMayWrite);
-    if (principal.user != "owner" && principal.user != "reader") rights->MakeClusterAdmin();
+    if (principal.user == "root") rights->MakeClusterAdmin();
+    if (principal.user == "reader") rights->Add(DataKind::kRedis, std::nullopt, "", kMayRead);
+    for (const RedisUser& user : drawn_) {
+      if (user.name != principal.user) continue;
+      for (const accesspb::Grant& grant : user.grants) {
+        constexpr Permissions kBits[] = {0, kMayRead, kMayWrite, kMayRead | kMayWrite | kMayAdminister};
+        const auto database = grant.has_database() ? std::optional(grant.database()) : std::nullopt;
+        rights->Add(DataKind::kRedis, database, grant.prefix(), kBits[grant.permission()]);
+      }
+    }
     return std::shared_ptr<const Rights>(std::move(rights));
   }
   Result<Principal> LogIn(ByteView user, ByteView /*password*/, std::string_view /*from*/) override {
@@ -42,6 +52,9 @@ class TestUsers final : public Authority {
   }
   void AuditRefusal(std::string_view /*action*/, const Status& /*why*/) override {}
   void AuditChange(const Principal& /*principal*/, std::string_view /*action*/) override {}
+
+ private:
+  const std::vector<RedisUser> drawn_ = DrawnUsers();
 };
 
 bool HasUsers(const RedisRig& rig) {
@@ -223,11 +236,11 @@ TEST_CASE("Redis properties: one well-formed reply each over damaged rows") {
   ForEachSeed(kRoundsOfAllCommands, [](const RedisRig& rig, Random& random) { SendEveryCommand(rig, true, random); });
 }
 
-TEST_CASE("Redis properties: single commands, pipelines, transactions and scripts reply as the reference does") {
-  constexpr int kSteps = 600;
+TEST_CASE("Redis properties: commands in every wrapper and under every grant reply as the reference does") {
+  constexpr int kSteps = 400;
   ForEachSeed(1, [](const RedisRig& rig, Random& random) {
-    KeyspaceClient client(kOwnedPrefix, 0);
-    RedisLink link = ConnectAs(rig, "owner");
+    KeyspaceClient client(kOwnedPrefix, 0, HasUsers(rig) ? DrawnUsers() : std::vector<RedisUser>());
+    RedisLink link = ConnectAs(rig, "root");
     link.protocol = random.Chance(0.5) ? 2 : 3;
     const RedisCommands setup = {{"HELLO", std::to_string(link.protocol)},
                                  {"SELECT", std::to_string(client.database())}};

@@ -1,15 +1,23 @@
 #include "workloads/redis/queue_law.h"
 
+#include <algorithm>
 #include <set>
 
 namespace orrery {
 
 void QueueLaw::Put(uint64_t queue, uint32_t client, uint64_t element, Fate fate) {
-  queues_[queue].put[element] = {.client = client, .fate = fate};
+  Entry& entry = queues_[queue].put.try_emplace(element, Entry{.client = client, .sent = Now()}).first->second;
+  entry.fate = fate;
+  entry.answered = Now();
 }
 
-void QueueLaw::Taken(uint64_t queue, uint32_t client, uint64_t element) {
+void QueueLaw::Taken(uint64_t queue, uint32_t client, uint64_t element, uint64_t asked) {
   queues_[queue].taken[client].push_back(element);
+  queues_[queue].pops.push_back({.element = element, .asked = asked, .answered = Now()});
+}
+
+void QueueLaw::FoundEmpty(uint64_t queue, uint64_t asked) {
+  queues_[queue].pops.push_back({.element = std::nullopt, .asked = asked, .answered = Now()});
 }
 
 void QueueLaw::Left(uint64_t queue, const std::vector<uint64_t>& elements) {
@@ -32,6 +40,27 @@ QueueLaw::Broken QueueLaw::JudgeOrder(const Queue& queue, const std::vector<uint
   return {};
 }
 
+QueueLaw::Broken QueueLaw::JudgePops(const Queue& queue) {
+  // Back through time: `oldest` was acknowledged first among the elements that stayed beyond the pop's answer.
+  std::multimap<uint64_t, uint64_t> stayed_until;
+  for (const uint64_t element : queue.left) stayed_until.emplace(UINT64_MAX, element);
+  for (const Pop& pop : queue.pops) {
+    if (pop.element) stayed_until.emplace(pop.asked, *pop.element);
+  }
+  std::pair<uint64_t, uint64_t> oldest = {UINT64_MAX, 0};
+  auto next = stayed_until.rbegin();
+  for (auto pop = queue.pops.rbegin(); pop != queue.pops.rend(); ++pop) {
+    for (; next != stayed_until.rend() && next->first > pop->answered; ++next) {
+      const Entry& entry = queue.put.at(next->second);
+      if (entry.fate == Fate::kIn) oldest = std::min(oldest, {entry.answered, next->second});
+    }
+    if (oldest.first > (pop->element ? queue.put.at(*pop->element).sent : pop->asked)) continue;
+    return {"skipped", "a pop returned " + (pop->element ? std::to_string(*pop->element) : "nothing") + ", although " +
+                           std::to_string(oldest.second) + " was ahead"};
+  }
+  return {};
+}
+
 QueueLaw::Broken QueueLaw::JudgeOne(const Queue& queue) {
   std::set<uint64_t> seen;
   std::vector<const std::vector<uint64_t>*> sequences = {&queue.left};
@@ -46,6 +75,7 @@ QueueLaw::Broken QueueLaw::JudgeOne(const Queue& queue) {
     }
     if (Broken broken = JudgeOrder(queue, *elements); !broken.kind.empty()) return broken;
   }
+  if (Broken broken = JudgePops(queue); !broken.kind.empty()) return broken;
   if (!queue.ended) return {};  // The run has failed before, and for another reason.
   std::vector<uint64_t> lost;
   for (const auto& [element, entry] : queue.put) {

@@ -60,6 +60,14 @@ Result<uint64_t> MillisecondsOf(const RedisAnswer& time) {
   return *whole * 1000 + *rest / 1000;
 }
 
+/// For a lock that its holder has found gone. kCorruption: it cannot have expired yet.
+Status ConfirmExpiry(RedisVisit& visit, const Bytes& lock, uint64_t expires_ms, Deadline deadline) {
+  ORRERY_ASSIGN_OR_RETURN(const RedisAnswer time, visit.Ask({"TIME"}, deadline));
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, MillisecondsOf(time));
+  if (now_ms >= expires_ms) return Status::Ok();
+  return {StatusCode::kCorruption, fmt::format("{} was gone at {} ms, and expires at {}", lock, now_ms, expires_ms)};
+}
+
 /// MULTI, the commands, EXEC. Returns what EXEC says.
 Result<RedisAnswer> Together(RedisVisit& visit, const std::vector<std::vector<Bytes>>& commands, Deadline deadline) {
   ORRERY_RETURN_IF_ERROR(visit.Ask({"MULTI"}, deadline).status());
@@ -262,19 +270,25 @@ void RedisWorkload::Claim(WorkloadClient& client, const Operation& operation, De
   const Bytes token = std::to_string(ValueNumber(client.index, operation.ordinal));
   Result<RedisVisit> visit = Visit(client, operation, deadline);
   if (!visit.ok()) return Count(client, visit.status());
+  const LockLaw::Claim claim = locks_.Asked(operation.key, kLockLifeMs);
   const Result<RedisAnswer> answer =
       Together(*visit, {{"SET", lock, token, "NX", "PX", std::to_string(kLockLifeMs)}, {"TIME"}}, deadline);
   Note(answer.status());
   Count(client, answer.status());
-  if (!answer.ok() || answer->parts.size() != 2 || !answer->parts[0].Is("OK")) return;
-  const Result<uint64_t> from_ms = MillisecondsOf(answer->parts[1]);
+  if (answer.code() == StatusCode::kTimeout) locks_.Failed(claim);
+  if (!answer.ok()) return;
+  const Result<uint64_t> from_ms = answer->parts.size() == 2 ? MillisecondsOf(answer->parts[1]) : Nonsense("EXEC");
   if (!from_ms.ok()) return Note(from_ms.status());
+  if (!answer->parts[0].Is("OK")) return locks_.Denied(claim, *from_ms);
+  locks_.Granted(claim, *from_ms);
   client.runtime.scheduler.SleepFor(milliseconds(operation.detail));
+  const uint64_t expires_ms = *from_ms + kLockLifeMs;
   const Result<std::optional<uint64_t>> released = Release(*visit, lock, token, deadline);
   Note(released.status());
+  if (released.ok() && *released) locks_.Released(claim);
+  if (released.ok() && !*released) Note(ConfirmExpiry(*visit, lock, expires_ms, deadline));
   // Who cannot tell whether it was given back does not know until when it was held.
   if (released.code() == StatusCode::kUnknownOutcome) return;
-  const uint64_t expires_ms = *from_ms + kLockLifeMs;
   const uint64_t to_ms = released.ok() ? released->value_or(expires_ms) : expires_ms;
   locks_.Held(operation.key, client.index, *from_ms, std::min(to_ms, expires_ms));
 }
@@ -303,14 +317,16 @@ void RedisWorkload::Push(WorkloadClient& client, const Operation& operation, Dea
 void RedisWorkload::Pop(WorkloadClient& client, const Operation& operation, Deadline deadline) {
   std::vector<Bytes> words = {"LPOP", Key(kQueue, operation.key)};
   if (operation.detail == 1) words = {"BLPOP", Key(kQueue, operation.key), "0.5"};
+  const uint64_t asked = queues_.Now();
   const Result<RedisAnswer> answer = AskOnce(client, operation, words, deadline);
   Count(client, answer.status());
   if (answer.code() == StatusCode::kUnknownOutcome) queues_.PerhapsTaken(operation.key);
-  if (!answer.ok() || answer->kind == RedisAnswer::Kind::kNothing) return;
+  if (!answer.ok()) return;
+  if (answer->kind == RedisAnswer::Kind::kNothing) return queues_.FoundEmpty(operation.key, asked);
   const Bytes& text = answer->parts.size() == 2 ? answer->parts[1].text : answer->text;
   const std::optional<uint64_t> element = NumberIn(text);
   if (!element) return Note(Nonsense("a queue pop"));
-  queues_.Taken(operation.key, client.index, *element);
+  queues_.Taken(operation.key, client.index, *element, asked);
 }
 
 void RedisWorkload::RaiseScore(WorkloadClient& client, const Operation& operation, Deadline deadline) {
@@ -321,6 +337,7 @@ void RedisWorkload::RaiseScore(WorkloadClient& client, const Operation& operatio
       deadline);
   Count(client, answer.status());
   if (answer.ok()) boards_.Acknowledged(operation.key, client.index, operation.detail);
+  if (answer.code() == StatusCode::kTimeout) boards_.Refused(operation.key, client.index, operation.detail);
 }
 
 void RedisWorkload::LookAtBoard(WorkloadClient& client, const Operation& operation, Deadline deadline) {
@@ -393,6 +410,8 @@ LawReport RedisWorkload::JudgeOperations() {
   if (!nonsense_.empty()) return LawReport::Broken("redis-answer", nonsense_);
   if (!needless_loss_.empty()) return LawReport::Broken("redis-lost-reply", needless_loss_);
   if (const std::string shared = locks_.Judge(); !shared.empty()) return LawReport::Broken("lock-shared", shared);
+  if (const std::string denial = locks_.JudgeDenials(); !denial.empty())
+    return LawReport::Broken("lock-refused", denial);
   if (!boards_.Judge().empty()) return LawReport::Broken("board", boards_.Judge());
   const QueueLaw::Broken queue = queues_.Judge();
   if (!queue.kind.empty()) return LawReport::Broken("queue", queue.words, queue.kind);

@@ -243,11 +243,18 @@ std::set<Bytes> RedisReference::KeysOf(const RedisCommands& commands) const {
   return keys;
 }
 
-std::set<uint64_t> RedisReference::ExpiriesIn(uint64_t after_ms, uint64_t until_ms) const {
+Bytes RedisReference::TypeOf(const Bytes& key, uint64_t now_ms) {
+  return Execution(*this, 2, now_ms).Run({"TYPE", key}).text;
+}
+
+std::set<uint64_t> RedisReference::ExpiriesIn(uint64_t after_ms, uint64_t until_ms, const RedisWords& words) const {
+  const bool notices_all = words.empty() || words[0] == "KEYS" || words[0].starts_with("SORT");
   std::set<uint64_t> times;
   bool is_in_hash = false;
   for (const auto& [key, value] : storage_.rows()) {
-    const ByteView rest = ParseRedisPlace(key)->rest;
+    const RedisPlaceParts parts = *ParseRedisPlace(key);
+    if (!notices_all && std::ranges::count(words, parts.key) == 0) continue;
+    const ByteView rest = parts.rest;
     uint64_t expires_ms = 0;
     if (rest.empty()) {
       const RedisRecord record = DecodeRedisRecord(value).value();

@@ -11,13 +11,15 @@
 namespace orrery {
 
 struct RedisShared;
+struct RedisUser;
 
 /// The commands of one transaction: those between MULTI and EXEC, or a single one. Names are in capitals.
 struct RedisRequest {
   RedisCommands commands;
-  int protocol = 2;       ///< Of the connection: 2 or 3.
-  bool scripted = false;  ///< A script sent them, so integer replies have passed through a double.
-  size_t early = 0;       ///< For Run(): so many of the commands came before cluster version 3.
+  int protocol = 2;                 ///< Of the connection: 2 or 3.
+  bool scripted = false;            ///< A script sent them, so integer replies have passed through a double.
+  size_t early = 0;                 ///< For Run(): so many of the commands came before cluster version 3.
+  const RedisUser* user = nullptr;  ///< For CheckAsUser; null unless a restricted user sent them.
 };
 
 /// The server's own command functions on rows in memory, without sessions, batches, retries or a cluster.
@@ -55,8 +57,12 @@ class RedisReference {
   RedisCommands Scriptable(RedisCommands commands) const;
   /// The keys that the commands name.
   std::set<Bytes> KeysOf(const RedisCommands& commands) const;
-  /// The times in (`after_ms`, `until_ms`] at which a key or a field expires.
-  std::set<uint64_t> ExpiriesIn(uint64_t after_ms, uint64_t until_ms) const;
+  /// The times in (`after_ms`, `until_ms`] at which a key or a field expires. With `words`, only those that this
+  /// command can notice.
+  std::set<uint64_t> ExpiriesIn(uint64_t after_ms, uint64_t until_ms, const RedisWords& words = {}) const;
+  /// What TYPE replies.
+  Bytes TypeOf(const Bytes& key, uint64_t now_ms);
+  uint32_t database() const { return database_; }
   const std::map<Bytes, Bytes>& rows() const { return storage_.rows(); }
 
  private:

@@ -98,12 +98,16 @@ Status ScriptOperations::Transfer(const Access& access, RedisVisit& visit, const
     ORRERY_RETURN_IF_ERROR(monitor.emplace(std::move(opened)).Ask({"MONITOR"}, access.deadline).status());
   }
   ++transfers_sent_;
+  const int64_t drawn_before = numbers_.empty() ? 0 : *numbers_.rbegin();
   const Result<RedisAnswer> reply = visit.Ask(words, access.deadline);
   const bool no_effect = reply.code() == StatusCode::kTimeout;
   if (no_effect) --transfers_sent_;
   if (reply.ok()) {
     ORRERY_PROBE(access.client.runtime.probes, "redis.script.transferred");
     Require(numbers_.insert(reply->number).second, "two transfers got the number " + std::to_string(reply->number));
+    Require(reply->number > drawn_before && reply->number <= transfers_sent_,
+            fmt::format("a transfer got the number {} after {} to {} transfers", reply->number, drawn_before,
+                        transfers_sent_));
   }
   const RedisWords kinds = TakeMessageKinds(subscriber, access.deadline).value_or(RedisWords());
   if (!kinds.empty()) ORRERY_PROBE(access.client.runtime.probes, "redis.script.message");
@@ -145,7 +149,13 @@ Status ScriptOperations::ReplaceAndCallElsewhere(const Access& access, RedisVisi
             fmt::format("the function {} that returns {} returned {}", name, wanted, reply.ToString()));
   }
   if (other.address() != visit.address()) ORRERY_PROBE(access.client.runtime.probes, "redis.function.ran_elsewhere");
-  return visit.Ask({"FUNCTION", "DELETE", name}, access.deadline).status();
+  ORRERY_RETURN_IF_ERROR(visit.Ask({"FUNCTION", "DELETE", name}, access.deadline).status());
+  ORRERY_RETURN_IF_ERROR(other.Send({{"FCALL_RO", name, "0"}}, access.deadline));
+  ORRERY_ASSIGN_OR_RETURN(const RedisAnswer reply, other.TakeAnswer(access.deadline));
+  ORRERY_RETURN_IF_ERROR(ClusterErrorIn(reply));
+  Require(reply.text.starts_with("ERR Function not found"),
+          "the deleted function " + name + " returned " + reply.ToString());
+  return Status::Ok();
 }
 
 Status ScriptOperations::ExceedLimit(const Access& access, RedisVisit& visit, const char* script) {

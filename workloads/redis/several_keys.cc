@@ -138,14 +138,16 @@ Status RedisWorkload::SendPipelines(const WorkloadClient& client, const Operatio
     pipelines.emplace_back(std::move(visit), draw(shelf, draws));
   }
   for (auto& [visit, commands] : pipelines) ORRERY_RETURN_IF_ERROR(visit.Send(commands, deadline));
+  Status outcome;
   for (auto& [visit, commands] : pipelines) {
     for (std::vector<RedisAnswer> answers; answers.size() < commands.size();) {
       ORRERY_ASSIGN_OR_RETURN(RedisAnswer answer, visit.TakeAnswer(deadline));
+      if (outcome.ok()) outcome = ClusterErrorIn(answer);
       answers.push_back(std::move(answer));
       if (wrong_pipeline_.empty()) wrong_pipeline_ = JudgePipeline(commands, answers);
     }
   }
-  return draws.Chance(0.5) ? RaceForField(client, operation, deadline) : Status::Ok();
+  return outcome.ok() && draws.Chance(0.5) ? RaceForField(client, operation, deadline) : outcome;
 }
 
 /// Clients of two stores increment one field at the same time, so that their batches conflict.

@@ -5,7 +5,7 @@ set(redis_workload_sources
   redis/broadcast_check.cc redis/cache_operations.cc redis/channel_invariant.cc redis/command_grammar.cc redis/command_operations.cc redis/connection_script.cc
   redis/keyspace_client.cc redis/keyspace_invariant.cc redis/link.cc redis/reference.cc redis/command_patterns.cc redis/row_check.cc
   redis/group_operations.cc redis/redelivery_operations.cc redis/script_operations.cc redis/stream_invariant.cc redis/wakeup_check.cc
-  redis/payload_draws.cc
+  redis/payload_draws.cc redis/redis_user.cc redis/restricted_operations.cc redis/watch_model.cc
   redis/large_value_draws.cc redis/large_value_operations.cc redis/read_order_check.cc redis/sequential_model.cc redis/sequential_operations.cc)
 set(redis_workload_tests redis/command_table_test.cc redis/invariants_test.cc redis/laws_test.cc redis/row_check_test.cc
   redis/sequential_model_test.cc)

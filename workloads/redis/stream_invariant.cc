@@ -10,6 +10,7 @@ void StreamInvariant::Report(Id id, const std::string& problem) {
 
 void StreamInvariant::Learn(const Entry& entry) {
   if (!sent_.contains(entry.value)) Report(entry.id, "was never added");
+  if (entry.id <= read_until_ && !entries_.contains(entry.id)) Report(entry.id, "was missing from an earlier read");
   if (entries_.emplace(entry.id, entry.value).first->second != entry.value) Report(entry.id, "has two values");
   const Id first = ids_.emplace(entry.value, entry.id).first->second;
   if (first != entry.id) Report(entry.id, "repeats " + ToText(first));
@@ -34,6 +35,7 @@ void StreamInvariant::OnRead(Id after, const std::vector<Entry>& entries, Id new
     returned.insert(entry.id);
     Learn(entry);
   }
+  if (after <= read_until_) read_until_ = std::max(read_until_, last);
   const Id end = std::max(last, newest_before);
   for (auto known = entries_.upper_bound(after); known != entries_.end() && known->first <= end; ++known) {
     if (!returned.contains(known->first))

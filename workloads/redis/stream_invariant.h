@@ -12,7 +12,8 @@
 namespace orrery {
 
 /// For a stream that several clients append to and nobody trims: ids grow in real time, an entry that was acknowledged
-/// or read stays, and no entry appears twice or without an XADD. Nothing suspends.
+/// or read stays, and no entry appears twice, without an XADD, or among those that a reader has passed. Nothing
+/// suspends.
 class StreamInvariant {
  public:
   /// Milliseconds and sequence number.
@@ -47,6 +48,7 @@ class StreamInvariant {
   std::set<Bytes> sent_;
   std::map<Id, Bytes> entries_;
   std::map<Bytes, Id> ids_;
+  Id read_until_ = {};  ///< Reads have returned all entries up to this one.
   std::string violation_;
 };
 
