@@ -10,6 +10,8 @@ class Logger;
 
 namespace orrery {
 
+class EngineWrapper;
+
 /// What one node's RocksDB instances stand on. Only storage/ uses it.
 ///
 /// Every call into RocksDB (also Open, Close, iterator moves and deletions) happens inside a
@@ -25,6 +27,11 @@ class RocksHost {
   /// Turns a path of the node's Disk into the path RocksDB knows it by.
   virtual std::string PathOf(const std::string& disk_path) = 0;
 
+  /// What every engine on this host is handed to when it has opened (storage/engine_wrapper.h). It may be null, and
+  /// outlives those engines.
+  EngineWrapper* engine_wrapper() const { return engine_wrapper_; }
+  void set_engine_wrapper(EngineWrapper* wrapper) { engine_wrapper_ = wrapper; }
+
  protected:
   /// For a host that stands on another.
   static void EnterHost(RocksHost& host) { host.Enter(); }
@@ -34,6 +41,8 @@ class RocksHost {
   friend class RocksScope;
   virtual void Enter() = 0;
   virtual void Leave() = 0;
+
+  EngineWrapper* engine_wrapper_ = nullptr;
 };
 
 /// Marks a stretch of RocksDB calls of one node. Not nested, not across a suspension.

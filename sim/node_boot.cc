@@ -97,6 +97,7 @@ RocksHost* NodeBoot::MakeRocks(WorldCore& core, SimNode& machine) {
                       .now = [&machine] { return machine.MonotonicNow(); },
                       .wall_now = [&machine] { return machine.clock().WallAt(machine.turn_now()); },
                       .log = &log});
+  host->set_engine_wrapper(core.engine_wrapper);
   engine = host.get();
   rocks = std::move(host);
   return rocks.get();

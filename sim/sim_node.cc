@@ -79,6 +79,7 @@ SimNode::SimNode(WorldCore& core, NodeId id, NodeFactory factory, NodeOptions op
       wake_(std::make_unique<WakeEvent>(*this)),
       background_(std::make_unique<BackgroundEvent>(*this)) {
   ObserveDisk(core, *disk_, core.ActorOf(actor_.name + "/disk"), bytes_written_);
+  disk_->ChooseFreezes(std::bind_front(&SimNode::ChooseCrash, this));
 }
 
 SimNode::~SimNode() {
@@ -175,14 +176,26 @@ Duration SimNode::RunBeside(FunctionRef<void()> code) {
 
 void SimNode::Settle() {
   if (!up() || in_turn_) return;
+  // First, because the process may have answered the failure of its frozen disk with an exit.
+  if (chosen_crash_.has_value()) return CrashInDisk(*chosen_crash_);
   if (boot_->process.reason().has_value()) return FinishExit();
-  if (crash_in_disk_.has_value() && disk_->frozen()) {
-    const CrashKind kind = *crash_in_disk_;
-    core_.RecordFault(WorldFault::kCrashInDisk, actor_, static_cast<uint64_t>(kind), CrashKindName(kind));
-    return Crash(kind);
-  }
+  if (crash_in_disk_.has_value() && disk_->frozen()) return CrashInDisk(*crash_in_disk_);
   ArmWake();
   ArmBackground(Duration(0));
+}
+
+std::optional<CrashPoint> SimNode::ChooseCrash(DiskOpKind kind, std::string_view path) {
+  if (!up() || !core_.crash_chooser) return std::nullopt;
+  const HeapAccount::Scope of_the_harness(0);
+  const std::optional<DiskCrash> crash = core_.crash_chooser(id_, kind, path);
+  if (!crash) return std::nullopt;
+  chosen_crash_ = crash->kind;
+  return crash->point;
+}
+
+void SimNode::CrashInDisk(CrashKind kind) {
+  core_.RecordFault(WorldFault::kCrashInDisk, actor_, static_cast<uint64_t>(kind), CrashKindName(kind));
+  Crash(kind);
 }
 
 void SimNode::ArmWake() {
@@ -313,6 +326,7 @@ void SimNode::EndBoot(CrashKind kind, bool tell_network) {
   }
   disk_->FreezeAtMutation(0);
   crash_in_disk_.reset();
+  chosen_crash_.reset();
   core_.queue.Cancel(wake_.get());
   core_.queue.Cancel(background_.get());
   background_parked_ = false;

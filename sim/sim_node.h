@@ -122,6 +122,8 @@ class SimNode final : public NodeContext {
   /// A turn that only its own fibers wanted. So many in so short a time that it cannot be work end the run: work waits
   /// for something now and then.
   void CountOwnTurn();
+  std::optional<CrashPoint> ChooseCrash(DiskOpKind kind, std::string_view path);
+  void CrashInDisk(CrashKind kind);
   void LosePowerWhileDown();
   void EndBoot(CrashKind kind, bool tell_network);
   void FinishExit();
@@ -162,6 +164,7 @@ class SimNode final : public NodeContext {
   int64_t own_turns_since_ = 0;
   uint64_t own_turns_ = 0;
   std::optional<CrashKind> crash_in_disk_;
+  std::optional<CrashKind> chosen_crash_;  ///< It has happened to the disk, and the process ends with this event.
   std::deque<std::function<void()>> backlog_;
   std::unique_ptr<WakeEvent> wake_;
   std::unique_ptr<BackgroundEvent> background_;

@@ -83,6 +83,12 @@ void World::LosePowerInSync(NodeId node, PathClass path_class, uint64_t k) {
 void World::ForgetCrashInDisk(NodeId node) {
   Find(*core_, node).ForgetCrashInDisk();
 }
+void World::ChooseDiskCrashes(DiskCrashChooser chooser) {
+  core_->crash_chooser = std::move(chooser);
+}
+void World::WrapEngines(EngineWrapper* wrapper) {
+  core_->engine_wrapper = wrapper;
+}
 void World::Restart(NodeId node, CrashKind kind) {
   Crash(node, kind);
   Boot(node);

@@ -18,6 +18,10 @@
 #include "sim/sim_probes.h"
 #include "sim/world_options.h"
 
+namespace orrery {
+class EngineWrapper;
+}
+
 namespace orrery::sim {
 
 class MachineKeys;
@@ -80,6 +84,12 @@ class World {
   void LosePowerInSync(NodeId node, PathClass path_class, uint64_t k);
   /// Takes back the last of these two, if it has not happened yet. Harmless if there is none.
   void ForgetCrashInDisk(NodeId node);
+  /// Lets `chooser` crash any process at any disk operation, from the first one of its start. The node is down when
+  /// that event ends, and no exit is recorded. Null takes it back.
+  void ChooseDiskCrashes(DiskCrashChooser chooser);
+  /// Processes that boot from now on hand every engine that they open to `wrapper`, which may be null and outlives
+  /// them.
+  void WrapEngines(EngineWrapper* wrapper);
   /// FreshNow() runs ahead no more: processes are not paused within turns from now on.
   void EndFreshJumps();
   /// Crash, if up, then Boot.

@@ -20,6 +20,10 @@
 #include "sim/trace.h"
 #include "sim/world_options.h"
 
+namespace orrery {
+class EngineWrapper;
+}
+
 namespace orrery::sim {
 
 class SimNetwork;
@@ -104,6 +108,8 @@ class WorldCore {
   std::vector<NodeExit> exits;
   std::function<void(const NodeExit&)> on_exit;
   size_t exits_told = 0;
+  DiskCrashChooser crash_chooser;
+  EngineWrapper* engine_wrapper = nullptr;
   std::map<NodeId, std::unique_ptr<SimNode>> nodes;
   std::unique_ptr<SimNetwork> network;
   std::unique_ptr<StreamSwitchboard> streams;

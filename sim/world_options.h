@@ -93,6 +93,14 @@ struct NodeCost {
 /// Sees a message as it is sent, and may change it. False: it vanishes, and its connection goes on.
 using MessageFilter = std::function<bool(Channel channel, Bytes& message)>;
 
+/// How a process ends at an operation of its disk.
+struct DiskCrash {
+  CrashKind kind = CrashKind::kProcessKill;
+  CrashPoint point = CrashPoint::kWithin;
+};
+/// Is asked, within the node's turn or job, before each operation that changes its disk. It must not use that disk.
+using DiskCrashChooser = std::function<std::optional<DiskCrash>(NodeId node, DiskOpKind kind, std::string_view path)>;
+
 /// A node has ended itself (Process::Exit).
 struct NodeExit {
   NodeId node;

@@ -13,7 +13,9 @@ EncryptedRuntime::EncryptedRuntime(const Runtime& below, std::unique_ptr<Encrypt
       disk_(std::move(disk)),
       env_(NewEncryptedEnv(rocks_.env(), disk_->keys())),
       runtime_{below.scheduler, below.domain, below.clock,     below.random, below.network, below.streams, *disk_,
-               below.offload,   *this,        below.addresses, below.probes, below.log,     below.process} {}
+               below.offload,   *this,        below.addresses, below.probes, below.log,     below.process} {
+  set_engine_wrapper(rocks_.engine_wrapper());
+}
 
 EncryptedRuntime::~EncryptedRuntime() = default;
 

@@ -144,6 +144,7 @@ void SimDisk::PutBack(const SimDisk& copy) {
   EndLife();
   tree_ = copy.tree_.Clone();
   damaged_ = copy.damaged_;
+  ++put_backs_;
 }
 
 std::unique_ptr<SimDisk> SimDisk::CrashClone(Random random) const {

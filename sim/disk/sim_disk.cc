@@ -1,5 +1,7 @@
 #include "sim/disk/sim_disk.h"
 
+#include <utility>
+
 #include "sim/disk/sim_file.h"
 
 namespace orrery::sim {
@@ -50,16 +52,24 @@ Status SimDisk::Refused(std::string_view path) const {
   return Status(StatusCode::kIoError, std::string(path) + ": this disk is gone for this process");
 }
 
-SimDisk::Admission SimDisk::Admit(DiskOpKind kind, PathClass path_class) {
+SimDisk::Admission SimDisk::Admit(DiskOpKind kind, std::string_view path, PathClass path_class) {
   if (frozen_) return Admission::kRefused;
   ++mutations_;
   const bool syncs = kind == DiskOpKind::kSync || kind == DiskOpKind::kSyncDirectory;
-  if (trap_.countdown == 0 || (trap_.syncs_of && !(syncs && path_class == *trap_.syncs_of))) return Admission::kGo;
-  if (--trap_.countdown > 0) return Admission::kGo;
+  const bool counts = trap_.countdown > 0 && (!trap_.syncs_of || (syncs && path_class == *trap_.syncs_of));
+  if (!counts || --trap_.countdown > 0) return AskFreezeChooser(kind, path);
   frozen_ = true;
   if (syncs) ORRERY_PROBE_IF(options_.probes, "sim.disk.crash_in_sync");
   Count(DiskFault::kMidOperation);
   return Admission::kFreezesNow;
+}
+
+SimDisk::Admission SimDisk::AskFreezeChooser(DiskOpKind kind, std::string_view path) {
+  const std::optional<CrashPoint> point = freeze_chooser_ ? freeze_chooser_(kind, path) : std::nullopt;
+  freezes_after_operation_ = point == CrashPoint::kAfter;
+  if (!point || freezes_after_operation_) return Admission::kGo;
+  frozen_ = true;
+  return point == CrashPoint::kBefore ? Admission::kRefused : Admission::kFreezesNow;
 }
 
 Status SimDisk::Finish(const DiskOp& op, Status outcome) {
@@ -75,6 +85,7 @@ Status SimDisk::Finish(const DiskOp& op, Status outcome) {
     if (failed_writes_++ == 0) first_failed_write_ = op.outcome;
   }
   if (observer_) observer_(op);
+  if (std::exchange(freezes_after_operation_, false)) frozen_ = true;
   return outcome;
 }
 
@@ -121,7 +132,7 @@ bool SimDisk::Overfull(uint64_t more_bytes) const {
 
 Status SimDisk::ChangeNames(DiskOpKind kind, std::string_view path, std::string_view other,
                             FunctionRef<Status()> change) {
-  const Admission admission = Admit(kind, ClassOf(path));
+  const Admission admission = Admit(kind, path, ClassOf(path));
   if (admission == Admission::kRefused) return Refused(path);
   const uint64_t path_hash = Hash64(path);
   const Random random = OperationKey(path_hash);

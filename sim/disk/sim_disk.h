@@ -39,6 +39,13 @@ constexpr int kDiskOpKindCount = 9;
 /// Stable name for traces ("write").
 std::string_view DiskOpKindName(DiskOpKind kind);
 
+/// When a disk stops, relative to one of its operations.
+enum class CrashPoint : uint8_t {
+  kBefore,  ///< The operation fails and has no effect.
+  kWithin,  ///< It fails, and may have had its effect or, for a write, a prefix of it.
+  kAfter,   ///< It ends as usual, and is the last one.
+};
+
 /// One operation that changed the disk, or failed to. For the fingerprint and the trace.
 struct DiskOp {
   DiskOpKind kind;
@@ -117,6 +124,10 @@ class SimDisk final : public Disk {
   void FreezeAtMutation(uint64_t k) { trap_ = {.countdown = k, .syncs_of = std::nullopt}; }
   /// The same, where only Syncs of files of this class count; for kOther SyncDirectory, too.
   void FreezeAtSync(PathClass path_class, uint64_t k) { trap_ = {.countdown = k, .syncs_of = path_class}; }
+  /// Is asked before every changing operation whether the disk freezes there. It must not use the disk. Unlike the two
+  /// above, such a freeze does not count as DiskFault::kMidOperation.
+  using FreezeChooser = std::function<std::optional<CrashPoint>(DiskOpKind kind, std::string_view path)>;
+  void ChooseFreezes(FreezeChooser chooser) { freeze_chooser_ = std::move(chooser); }
   bool frozen() const { return frozen_; }
   /// The process is gone: open files are dead for good, what was written stays. Freezes.
   void KillProcess();
@@ -151,6 +162,8 @@ class SimDisk final : public Disk {
   bool slow() const { return options_.latency.slow_factor > 1; }
   /// Whether SetCapacity() or SetSize() has left it an end that may be reached.
   bool limited() const { return options_.capacity_bytes != UINT64_MAX || size_bytes_; }
+  /// While this is set, reads take no time and no rule makes them fail. It is for checks that read through a node.
+  void SetReadsFree(bool are_free) { are_reads_free_ = are_free; }
   /// Whether a rule makes reads fail.
   bool reads_fail() const { return rules_.Has(DiskFault::kReadError); }
   /// From now on every Sync and SyncDirectory says ok, takes its time and makes nothing durable, as a disk with a
@@ -206,6 +219,8 @@ class SimDisk final : public Disk {
   bool IsDurableBeyond(LogEnd end) const;
   /// Whether a fault was injected that may make a reopen fail (failed reads, rot). A failed sync is none.
   bool was_damaged() const { return damaged_; }
+  /// How often PutBack has replaced the content.
+  uint64_t put_backs() const { return put_backs_; }
   uint64_t mutations() const { return mutations_; }
   /// Creates, writes, truncates and syncs of the engine's logs, tables and manifests that failed in this life. Tables
   /// that an import stages are not the engine's yet.
@@ -237,7 +252,8 @@ class SimDisk final : public Disk {
 
   /// Whether a changing operation may begin; counts it and springs the trap.
   enum class Admission : uint8_t { kGo, kFreezesNow, kRefused };
-  Admission Admit(DiskOpKind kind, PathClass path_class);
+  Admission Admit(DiskOpKind kind, std::string_view path, PathClass path_class);
+  Admission AskFreezeChooser(DiskOpKind kind, std::string_view path);
   /// Whether something stands in a log behind another one, and nothing of it has been synced yet.
   bool SwitchesLogs() const;
   Status Refused(std::string_view path) const;
@@ -289,6 +305,10 @@ class SimDisk final : public Disk {
     std::optional<PathClass> syncs_of;  ///< Only these count.
   };
   Trap trap_;
+  FreezeChooser freeze_chooser_;
+  bool freezes_after_operation_ = false;
+  bool are_reads_free_ = false;
+  uint64_t put_backs_ = 0;
   uint64_t life_ = 1;
   uint64_t power_losses_ = 0;
   bool frozen_ = false;

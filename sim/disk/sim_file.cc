@@ -33,6 +33,7 @@ Status SimFile::Fail(StatusCode code, std::string_view what) const {
 
 Result<size_t> SimFile::ReadAt(uint64_t offset, std::span<char> out) {
   if (Dead()) return disk_.Refused(path_);
+  if (disk_.are_reads_free_) return node_->image.ReadAt(offset, out);
   const Random random = OperationKey();
   disk_.Charge(disk_.options_.latency.read, out.size(), random);
   if (disk_.Fires(DiskFault::kReadError, path_class_, random)) {
@@ -57,7 +58,8 @@ Status SimFile::WriteAt(uint64_t offset, ByteView data) {
   if (offset > kFileBytesMax - data.size()) return Fail(StatusCode::kTooLarge, "larger than a simulated file may be");
   if (Dead()) return disk_.Refused(path_);
   const Random random = OperationKey();
-  const SimDisk::Admission admission = disk_.Admit(DiskOpKind::kWrite, path_class_);
+  const SimDisk::Admission admission = disk_.Admit(DiskOpKind::kWrite, path_, path_class_);
+  if (admission == SimDisk::Admission::kRefused) return disk_.Refused(path_);
   if (admission == SimDisk::Admission::kFreezesNow) {
     const uint64_t kept = random.Split("mid operation").Below(data.size() + 1);
     return WritePart(offset, data.substr(0, kept), disk_.Refused(path_));
@@ -99,7 +101,8 @@ Status SimFile::Truncate(uint64_t size_bytes) {
   if (size_bytes > kFileBytesMax) return Fail(StatusCode::kTooLarge, "larger than a simulated file may be");
   if (Dead()) return disk_.Refused(path_);
   const Random random = OperationKey();
-  const SimDisk::Admission admission = disk_.Admit(DiskOpKind::kTruncate, path_class_);
+  const SimDisk::Admission admission = disk_.Admit(DiskOpKind::kTruncate, path_, path_class_);
+  if (admission == SimDisk::Admission::kRefused) return disk_.Refused(path_);
   Status outcome;
   if (admission == SimDisk::Admission::kFreezesNow) {
     outcome = disk_.Refused(path_);
@@ -121,7 +124,8 @@ Status SimFile::Sync() {
   const HeapAccount::Scope of_the_disk(0);
   if (Dead()) return disk_.Refused(path_);
   const Random random = OperationKey();
-  const SimDisk::Admission admission = disk_.Admit(DiskOpKind::kSync, path_class_);
+  const SimDisk::Admission admission = disk_.Admit(DiskOpKind::kSync, path_, path_class_);
+  if (admission == SimDisk::Admission::kRefused) return disk_.Refused(path_);
   Status outcome;
   if (admission == SimDisk::Admission::kFreezesNow) {
     if (random.Split("mid operation").Chance(0.5) && !disk_.lying_sync_) node_->image.Sync();

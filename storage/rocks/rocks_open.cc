@@ -7,6 +7,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/disk.h"
 #include "runtime/log.h"
+#include "storage/engine_wrapper.h"
 #include "storage/key_codec.h"
 #include "storage/rocks/blob_files.h"
 #include "storage/rocks/import_env.h"
@@ -217,7 +218,10 @@ Result<std::unique_ptr<Engine>> OpenRocksEngine(Runtime& runtime, const EngineOp
   core->StartWatch();
   ORRERY_LOG(runtime.log, LogLevel::kInfo, "storage", "engine open, boot {}, {} log records replayed", core->boot,
              report.records);
-  return std::unique_ptr<Engine>(std::make_unique<RocksEngine>(std::move(core)));
+  std::unique_ptr<Engine> engine = std::make_unique<RocksEngine>(std::move(core));
+  if (EngineWrapper* wrapper = runtime.rocks.engine_wrapper())
+    return wrapper->Wrap(runtime, options, std::move(engine));
+  return engine;
 }
 
 }  // namespace orrery
