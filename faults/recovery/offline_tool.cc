@@ -1,5 +1,6 @@
 #include "faults/recovery/offline_tool.h"
 
+#include "runtime/base/probe.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/task.h"
 #include "runtime/process.h"
@@ -42,11 +43,17 @@ std::optional<Status> RunOfflineTool(sim::World& world, NodeId node, std::functi
     return stuck;
   }
   // A process that dies inside a disk operation may still report that operation as failed.
-  if (crashes() > earlier_crashes) return std::nullopt;
-  for (size_t i = earlier_exits; i < world.exits().size(); ++i) {
+  for (size_t i = earlier_exits; i < world.exits().size() && crashes() == earlier_crashes; ++i) {
     if (world.exits()[i].node == node) return world.exits()[i].reason;
   }
+  ORRERY_PROBE(world.probes(), "faults.crash.in_offline_command");
   return std::nullopt;
+}
+
+Status RunOfflineToolToEnd(sim::World& world, NodeId node, const std::function<Status(Runtime&)>& body) {
+  while (true) {
+    if (const std::optional<Status> status = RunOfflineTool(world, node, body)) return *status;
+  }
 }
 
 }  // namespace orrery::faults

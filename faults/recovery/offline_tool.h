@@ -12,5 +12,7 @@ namespace orrery::faults {
 /// The node keeps this factory. Requires: it is down, and nobody else boots it.
 std::optional<Status> RunOfflineTool(sim::World& world, NodeId node, std::function<Status(Runtime&)> body,
                                      const std::function<void()>& after_boot = {});
+/// The same, but after each crash it runs the command again, as an operator would.
+Status RunOfflineToolToEnd(sim::World& world, NodeId node, const std::function<Status(Runtime&)>& body);
 
 }  // namespace orrery::faults

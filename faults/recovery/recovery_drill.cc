@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "faults/inject/disk_crashes.h"
 #include "faults/recovery/offline_tool.h"
 #include "raft/region/group_storage.h"
 #include "runtime/base/probe.h"
@@ -86,10 +87,12 @@ void RecoveryDrill::Reshape(ClientHost& host, Random random) {
   }
 }
 
-std::optional<Failure> RecoveryDrill::Run(Duration patience, std::function<void()> after_event) {
+std::optional<Failure> RecoveryDrill::Run(Duration patience, std::function<void()> after_event, DiskCrashes* crashes) {
   after_event_ = std::move(after_event);
   LoseStores();
+  if (crashes != nullptr) crashes->Stop();
   StopEverything();
+  if (crashes != nullptr) crashes->StartWithInstantRestarts();
   if (histories_) return histories_->Run(patience);
   if (backups_) {
     if (Rebuild(patience)) ORRERY_PROBE(world_.probes(), "faults.recovery.rebuilt");
@@ -183,15 +186,17 @@ bool RecoveryDrill::SurveyAndPlan() {
   std::vector<recovery::Survey> surveys;
   for (const StoreId store : cluster_.stores()) {
     if (lost_.contains(store)) continue;
-    const std::optional<Status> surveyed = RunOfflineTool(world_, NodeIdOf(store), [&](Runtime& runtime) {
+    recovery::Survey taken;
+    const Status status = RunOfflineToolToEnd(world_, NodeIdOf(store), [&](Runtime& runtime) {
       ORRERY_ASSIGN_OR_RETURN(const recovery::Survey survey, recovery::TakeSurvey(runtime, shape_.options.engine));
-      ORRERY_ASSIGN_OR_RETURN(surveys.emplace_back(), recovery::DecodeSurvey(recovery::EncodeSurvey(survey)));
+      ORRERY_ASSIGN_OR_RETURN(taken, recovery::DecodeSurvey(recovery::EncodeSurvey(survey)));
       return Status::Ok();
     });
-    const Status status = surveyed.value_or(Status(StatusCode::kCancelled, "the process crashed"));
-    if (status.code() == StatusCode::kNotFound) {
+    if (status.ok()) {
+      surveys.push_back(std::move(taken));
+    } else if (status.code() == StatusCode::kNotFound) {
       lost_.insert(store);  // A fault has taken its disk.
-    } else if (!status.ok()) {
+    } else {
       return Fail(ExitCode::kSafety, "recovery-refused", "inspect",
                   "store " + ToString(store) + ": " + status.ToString());
     }
@@ -227,7 +232,7 @@ bool RecoveryDrill::Plan(std::vector<recovery::Survey> surveys) {
 
 /// With one survivor there is no choice of logs, so everything that it has not applied yet must be replayed.
 void RecoveryDrill::NoteSurvivingLogs(StoreId store) {
-  const std::optional<Status> read = RunOfflineTool(world_, NodeIdOf(store), [&](Runtime& runtime) {
+  const Status read = RunOfflineToolToEnd(world_, NodeIdOf(store), [&](Runtime& runtime) {
     ORRERY_ASSIGN_OR_RETURN(const StoreIdent ident, recovery::ReadIdent(runtime));
     StoreDirectory directory(runtime);
     ORRERY_RETURN_IF_ERROR(recovery::OpenAs(directory, ident, shape_.options.engine));
@@ -241,7 +246,7 @@ void RecoveryDrill::NoteSurvivingLogs(StoreId store) {
     }
     return Status::Ok();
   });
-  ORRERY_ASSERT(read && read->ok());  // The survey has read the same.
+  ORRERY_ASSERT(read.ok());  // The survey has read the same.
 }
 
 bool RecoveryDrill::CheckPlan() {
@@ -299,11 +304,10 @@ bool RecoveryDrill::Apply(StoreId store) {
 bool RecoveryDrill::CheckRefusedWhileUnfinished(StoreId store, bool& started) {
   ORRERY_PROBE(world_.probes(), "faults.recovery.apply_crashed");
   const NodeId node = NodeIdOf(store);
-  const std::optional<Status> opened = RunOfflineTool(world_, node, [&](Runtime& runtime) {
+  const Status status = RunOfflineToolToEnd(world_, node, [&](Runtime& runtime) {
     return StoreDirectory(runtime).Open(
         {.cluster = ToString(plan_.new_cluster), .store = store, .engine = shape_.options.engine});
   });
-  const Status status = opened.value_or(Status(StatusCode::kCancelled, "the process crashed"));
   started = started || status.ok();
   if (status.ok() || status.code() == StatusCode::kWrongTarget) return true;
   return Fail(ExitCode::kSafety, "recovery-unfinished-start", "error",
@@ -313,8 +317,9 @@ bool RecoveryDrill::CheckRefusedWhileUnfinished(StoreId store, bool& started) {
 /// An operator may give a returning machine the new cluster's file.
 bool RecoveryDrill::CheckLostStoreIsRefused() {
   for (const StoreId store : lost_) {
+    const size_t earlier_exits = world_.exits().size();
     recovered_->Boot(store);
-    const auto ended = [&] { return !world_.IsUp(NodeIdOf(store)); };
+    const auto ended = [&] { return world_.exits().size() > earlier_exits; };  // A crash is no refusal.
     if (world_.RunUntil(ended, kRefusalPatience) == sim::RunOutcome::kConditionMet) continue;
     return Fail(ExitCode::kSafety, "recovery-old-store", "",
                 "the lost store " + ToString(store) + " joined the new cluster");

@@ -13,6 +13,8 @@
 
 namespace orrery::faults {
 
+class DiskCrashes;
+
 /// Ends a run with the loss of a majority instead of the liveness phase: stores fail for good while faults are in force
 /// and clients write, `orrery recover` runs on the disks of the others, with crashes, and the new cluster is judged.
 /// docs/internals/simulated-workloads.md lists the invariants. Everything is drawn from `random`. Between events only.
@@ -31,8 +33,9 @@ class RecoveryDrill {
   /// Starts its own clients, as the safety phase begins.
   void StartClients(Loss loss = Loss::kMajority);
   /// Runs the world to the end of the drill. `patience` limits each wait for the new cluster. `after_event` is called
-  /// for as long as the old cluster serves, because workloads judge TTLs by the stores' times. Call it once.
-  std::optional<Failure> Run(Duration patience, std::function<void()> after_event);
+  /// for as long as the old cluster serves, because workloads judge TTLs by the stores' times. `crashes` may be null;
+  /// the drill takes it over once the old cluster has stopped. Call it once.
+  std::optional<Failure> Run(Duration patience, std::function<void()> after_event, DiskCrashes* crashes = nullptr);
 
  private:
   // The steps. False: the drill is over, and failure_ says whether it failed.

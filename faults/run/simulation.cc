@@ -14,6 +14,7 @@
 #include "faults/cluster/sim_cluster.h"
 #include "faults/cluster/sim_observer.h"
 #include "faults/cluster/steady_writer.h"
+#include "faults/inject/disk_crashes.h"
 #include "faults/inject/fault_executor.h"
 #include "faults/inject/fault_replay.h"
 #include "faults/inject/nemesis.h"
@@ -22,6 +23,7 @@
 #include "faults/invariants/outcome_watch.h"
 #include "faults/invariants/slow_store_invariant.h"
 #include "faults/invariants/snapshot_cost_invariant.h"
+#include "faults/readback/read_back.h"
 #include "faults/recovery/recovery_drill.h"
 #include "faults/run/client_names.h"
 #include "faults/run/client_setup.h"
@@ -150,12 +152,16 @@ class Simulation {
   }
 
   void Witness(const FaultEntry& fault) {
+    TellWatches(fault);
+    if (options_.recording != nullptr) options_.recording->Add(fault);
+  }
+
+  void TellWatches(const FaultEntry& fault) {
     outcomes_.OnFault(fault);
     clocks_.OnFault(fault);
     memory_.OnFault(fault);
     slow_stores_.OnFault(fault);
     snapshot_costs_.OnFault(fault);
-    if (options_.recording != nullptr) options_.recording->Add(fault);
   }
 
   void RunPhases() {
@@ -165,14 +171,17 @@ class Simulation {
     if (options_.external != nullptr) options_.external->Start(world_);
     nemesis_.Start();
     replay_.Start();
+    crashes_.Start(std::bind_front(&Simulation::TellWatches, this), std::bind_front(&SimCluster::EnsureUp, &cluster_));
     if (!Expect(RunSafetyPhase(), "safety") || Broken()) return;
     probes_during_faults_ = world_.ProbeHits();
     watch_.OnLastFault();
     nemesis_.Stop();
     if (plan_.loses_majority) {
-      failure_ = drill_.Run(plan_.liveness_limit, [this] { clocks_.Look(cluster_); });
+      failure_ = drill_.Run(
+          plan_.liveness_limit, [this] { clocks_.Look(cluster_); }, &crashes_);
       return;
     }
+    crashes_.Stop();
     executor_.StopAndHeal();
     cluster_.OnHealed();
     stop_clients_ = true;
@@ -570,6 +579,8 @@ class Simulation {
   ClientNames client_names_{plan_, options_.trace};
   std::vector<std::unique_ptr<Workload>> workloads_;
   sim::World world_;
+  DiskCrashes crashes_{world_};
+  ReadBack read_back_{world_, std::bind_front(&SimCluster::Break, &cluster_)};
   SimCluster cluster_;
   SimObserver observer_;
   FaultExecutor executor_;

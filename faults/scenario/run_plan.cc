@@ -6,6 +6,7 @@
 #include "faults/run/simulation.h"
 #include "faults/scenario/generator.h"
 #include "faults/scenario/knobs.h"
+#include "faults/scenario/run_features.h"
 #include "server/machine_limits.h"
 #include "sim/sim_probes.h"
 #include "workloads/access/access_workload.h"
@@ -172,6 +173,23 @@ void DrawSites(const Random& random, sim::ChoiceOptions& choices) {
   }
 }
 
+/// A scenario that is written without crashes gets none, because it is about other faults.
+void DrawFeatures(const Random& random, bool is_generated, RunPlan& plan) {
+  if (plan.choices.calm[static_cast<size_t>(sim::ChoiceStream::kBuggify)] || plan.choices.buggify_active == 0) return;
+  constexpr double kRareOperationsShare = 1.0 / 3;
+  constexpr double kReadBackShare = 1.0 / 3;
+  constexpr FaultKind kCrashKinds[] = {FaultKind::kKill,      FaultKind::kPowerLoss,    FaultKind::kPowerLossAll,
+                                       FaultKind::kCrashLoop, FaultKind::kCrashInWrite, FaultKind::kCrashInSync};
+  const auto is_crash = [&](const FaultPlan& fault) { return std::ranges::count(kCrashKinds, fault.kind) > 0; };
+  const bool may_crash = is_generated || std::ranges::any_of(plan.faults, is_crash);
+  const auto draw = [&](std::string_view feature, double share) {
+    if (random.Split(feature).Chance(share)) plan.choices.buggify_sites.emplace(feature, true);
+  };
+  draw(kCrashesInStart, 1);
+  draw(kCrashesAtRareOperations, may_crash ? kRareOperationsShare : 0);
+  draw(kReadsBack, kReadBackShare);
+}
+
 /// Times so short that old versions go, and stores are given up, while faults last.
 PlacementShape DrawPlacement(const Random& random, const Scenario& scenario) {
   PlacementShape shape;
@@ -252,6 +270,7 @@ RunPlan DrawPlan(const Scenario& written, const sim::ChoiceOptions& choices) {
   // A run without workloads serves an outside program, whose expectations are not known.
   if (scenario.random_knobs && !scenario.lying_fsync && !plan.workloads.empty()) {
     DrawSites(random.Split(own).Split("sites"), plan.choices);
+    DrawFeatures(random.Split(own).Split("features"), written.generation.has_value(), plan);
   }
   FitShapeToAccess(plan);
   return plan;

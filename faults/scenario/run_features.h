@@ -1,0 +1,20 @@
+#pragma once
+
+#include <string_view>
+
+#include "sim/choices.h"
+
+/// Parts of the simulator that only some runs use. A run has one if its choices list it among the pinned buggify sites.
+/// It is therefore recorded in a capsule, off in a capsule that does not name it, and removed by the shrinker.
+namespace orrery::faults {
+
+inline constexpr std::string_view kCrashesInStart = "faults.crashes.in_start";
+inline constexpr std::string_view kCrashesAtRareOperations = "faults.crashes.at_rare_operations";
+inline constexpr std::string_view kReadsBack = "faults.read_back";
+
+inline bool HasFeature(const sim::Choices& choices, std::string_view feature) {
+  const auto pinned = choices.options().buggify_sites.find(feature);
+  return pinned != choices.options().buggify_sites.end() && pinned->second;
+}
+
+}  // namespace orrery::faults
