@@ -19,7 +19,7 @@ bool AddMovesToShard(const Outlook& outlook, const RegionReport& report, uint32_
     outlook.Spend(outlook.stores().size());
     const auto sibling = std::ranges::find_if(outlook.stores(), [&](const StoreOutlook& store) {
       return store.location.shard == shard && !store.host.empty() && store.host == from->host &&
-             MayTake(outlook, report, store);
+             MayTake(outlook, report, store) && std::ranges::count(moves, &store, &ReplicaMove::to) == 0;
     });
     if (sibling == outlook.stores().end()) return false;
     moves.push_back({&member, &*sibling});
