@@ -3,7 +3,7 @@ orrery_library(orrery_pd
   SOURCES
     config.cc records.cc command.cc pd_state.cc pd_machine.cc decisions.cc gc.cc keyspaces.cc settings.cc version_decisions.cc
     access_decisions.cc timeline.cc timestamp_oracle.cc id_pool.cc
-    shards.cc topology.cc region_index.cc cluster_view.cc operator.cc operators.cc
+    shards.cc topology.cc region_index.cc cluster_view.cc operator.cc operator_safety.cc operators.cc
     outlook.cc placement.cc repair_queue.cc planner.cc requests.cc coordinator.cc
     plan_lost.cc plan_missing.cc plan_down.cc plan_drain.cc plan_surplus.cc plan_labels.cc plan_leaders.cc plan_balance.cc
     plan_hot.cc plan_merge.cc etcd/etcd_command.cc etcd/etcd_history.cc etcd/etcd_state.cc

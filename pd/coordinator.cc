@@ -1,5 +1,7 @@
 #include "pd/coordinator.h"
 
+#include "pd/operator_safety.h"
+
 namespace orrery {
 
 Coordinator::Coordinator(const PdState& state, Instant now) : view_(state) {
@@ -30,6 +32,11 @@ void Coordinator::Tick(Instant now) {
   operators_.Tick(now);
   Plan plan = MakePlan(view_, operators_.under_way(), std::move(bookmark_));
   bookmark_ = std::move(plan.bookmark);
+  for (const Operator& what : plan.start) {
+    const std::string_view broken = BrokenRuleOf(what, view_);
+    ORRERY_ASSERT_THAT(broken.empty(),
+                       std::string(broken) + ": region " + ToString(what.region) + ", " + ToString(what.steps));
+  }
   for (Plan::Cancel& cancel : plan.cancel) {
     const Status cancelled = operators_.Cancel(cancel.region, std::move(cancel.why), now);
     ORRERY_ASSERT(cancelled.ok());

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "runtime/base/assert.h"
+
 namespace orrery {
 namespace {
 
@@ -35,6 +37,10 @@ Result<PdCommand> DecideGcSafePoint(const PdState& state, Timestamp wanted, uint
   const ServiceSafePoint* least = LeastServiceSafePoint(state, now_ms);
   const Timestamp allowed = least == nullptr ? wanted : std::min(wanted, least->safe_point);
   if (allowed <= state.gc_safe_point()) return Decided(state, {});
+  ORRERY_ASSERT(allowed <= wanted);
+  for (const auto& [name, service] : state.services()) {
+    ORRERY_ASSERT_THAT(service.expires_ms <= now_ms || allowed <= service.safe_point, Printable(name));
+  }
   return Decided(state, {GcSafePoint{allowed}});
 }
 
@@ -54,6 +60,7 @@ Result<PdCommand> DecideServiceSafePoint(const PdState& state, const std::string
     return Status(StatusCode::kConflict, Printable(service) + " asks to keep versions since " + ToString(safe_point) +
                                              ", but those before " + ToString(kept) + " may be gone already");
   }
+  ORRERY_ASSERT(safe_point >= state.gc_safe_point());
   std::vector<PdRecord> records{
       ServiceSafePoint{.service = service, .safe_point = safe_point, .expires_ms = ExpiryOf(lifetime_ms, now_ms)}};
   for (const auto& [name, other] : state.services()) {

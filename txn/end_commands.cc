@@ -1,3 +1,4 @@
+#include "runtime/base/assert.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/overlap.h"
 #include "runtime/runtime.h"
@@ -22,6 +23,30 @@ Result<CommitFacts> ReadLockOrFate(const RegionSnapshot& snapshot, Timestamp sta
   facts.fate = state.fate;
   facts.commit = state.commit;
   return facts;
+}
+
+/// What must be true of a key that a commit reports as committed.
+void AssertMayCommit(const CommitTerms& terms, const CommitFacts& facts) {
+  if (facts.fate == KeyState::Fate::kCommitted) return;
+  ORRERY_ASSERT(facts.lock && facts.lock->start == terms.start && facts.lock->prewritten());
+  ORRERY_ASSERT(terms.commit >= facts.lock->min_commit && terms.commit > facts.lock->for_update);
+}
+
+/// What must be true of the answer to a question at the primary.
+void AssertIsTrue(const TransactionStatus& status, const StatusTerms& terms, const KeyState& state) {
+  using Said = TransactionStatus::Kind;
+  if (!state.lock || state.lock->start != terms.start) {
+    ORRERY_ASSERT(status.kind == (state.fate == KeyState::Fate::kCommitted ? Said::kCommitted : Said::kRolledBack));
+  } else if (status.kind == Said::kLocked) {
+    const bool is_passed = status.action == TransactionStatus::Action::kPushed && terms.caller != kNewest;
+    ORRERY_ASSERT(!is_passed || status.lock->min_commit > terms.caller);
+    ORRERY_ASSERT(!status.rows.empty() || status.lock->min_commit == state.lock->min_commit);
+  } else {
+    ORRERY_ASSERT(status.kind == Said::kRolledBack && !status.rows.empty());
+    ORRERY_ASSERT(!state.lock->async_commit || terms.ignore_async_commit);
+    const uint64_t age_ms = PhysicalMs(terms.now) - std::min(PhysicalMs(terms.now), PhysicalMs(terms.start));
+    ORRERY_ASSERT(terms.now == kNewest || age_ms > state.lock->ttl_ms);
+  }
 }
 
 }  // namespace
@@ -53,6 +78,7 @@ Result<CommitAnswer> Commands::Commit(RegionId region, const CommitTerms& terms,
       ORRERY_RETURN_IF_ERROR(turn.Apply({}, deadline));
       return CommitAnswer{.refusal = std::move(*refusal)};
     }
+    AssertMayCommit(actual, all[i]);
     Append(std::move(std::get<Committed>(decided).rows), rows);
   }
   ORRERY_RETURN_IF_ERROR(turn.Apply(rows, deadline));
@@ -72,6 +98,7 @@ Result<std::optional<Refusal>> Commands::RollBack(RegionId region, Timestamp sta
       ORRERY_RETURN_IF_ERROR(turn.Apply({}, deadline));
       return std::optional<Refusal>(std::move(*refusal));
     }
+    ORRERY_ASSERT(states[i].fate != KeyState::Fate::kCommitted);
     Append(std::move(std::get<RowChanges>(decided)), rows);
   }
   ORRERY_RETURN_IF_ERROR(turn.Apply(rows, deadline));
@@ -87,6 +114,7 @@ Result<Decided<TransactionStatus>> Commands::CheckStatus(RegionId region, const 
   ORRERY_ASSIGN_OR_RETURN(const KeyState state, ReadRemembered(turn, primary, terms.start));
   std::variant<TransactionStatus, Refusal> decided = DecideStatus(terms, primary, state);
   const TransactionStatus* status = std::get_if<TransactionStatus>(&decided);
+  if (status != nullptr) AssertIsTrue(*status, terms, state);
   ORRERY_RETURN_IF_ERROR(turn.Apply(status == nullptr ? RowChanges() : status->rows, deadline));
   return decided;
 }

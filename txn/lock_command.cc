@@ -1,3 +1,4 @@
+#include "runtime/base/assert.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/overlap.h"
@@ -104,6 +105,10 @@ Result<LockAnswer> Commands::TryLock(Locking& locking, RegionId region, const Lo
       return LockAnswer{.refusal = std::move(*refusal), .keys = {}};
     }
     const PessimisticLocked& locked = std::get<PessimisticLocked>(decided);
+    ORRERY_ASSERT(state.fate == KeyState::Fate::kOpen);
+    ORRERY_ASSERT(!state.lock || (state.lock->start == request.terms.start && !state.lock->prewritten()));
+    ORRERY_ASSERT(!state.newest || state.newest->commit <= std::max(request.terms.for_update, locked.conflict));
+    ORRERY_ASSERT(!state.lock || !locked.lock || locked.lock->for_update >= state.lock->for_update);
     ORRERY_ASSIGN_OR_RETURN(LockedKey answer, Answer(turn.snapshot(), key.row_key, locked, request.return_values));
     answers.keys.push_back(std::move(answer));
     if (locked.lock) rows.push_back(PutLock(key.row_key, *locked.lock));

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "runtime/base/assert.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/overlap.h"
 #include "runtime/runtime.h"
@@ -18,6 +19,28 @@ using Kind = Prewritten::Kind;
 bool Reads(const KeyMutation& mutation) {
   return mutation.kind == KeyMutation::Kind::kInsert || mutation.kind == KeyMutation::Kind::kCheckMissing ||
          mutation.assertion != Assertion::kNone;
+}
+
+/// What must be true of a key that a prewrite locks.
+void AssertMayLock(const PrewriteTerms& terms, const KeyMutation& mutation, const KeyState& state,
+                   const LockRecord& lock) {
+  ORRERY_ASSERT(state.fate == KeyState::Fate::kOpen);
+  ORRERY_ASSERT(mutation.kind != KeyMutation::Kind::kInsert || !state.exists());
+  if (state.lock) {
+    ORRERY_ASSERT(state.lock->start == terms.start && !state.lock->prewritten());
+    ORRERY_ASSERT(lock.min_commit >= state.lock->min_commit);
+    ORRERY_ASSERT(lock.ttl_ms >= state.lock->ttl_ms);
+  } else if (state.newest && mutation.relies != KeyMutation::Relies::kOthers) {
+    ORRERY_ASSERT(state.newest->commit <= std::max(terms.start, mutation.locked_as_of));
+  }
+}
+
+/// What must be true of a commit timestamp that the store has chosen.
+void AssertMayCommitAt(Timestamp commit, const PrewriteTerms& terms, const std::vector<Prewritten>& keys) {
+  ORRERY_ASSERT(commit > terms.start && commit > terms.for_update);
+  ORRERY_ASSERT(commit >= terms.min_commit);
+  ORRERY_ASSERT(terms.max_commit == Timestamp() || commit <= terms.max_commit);
+  for (const Prewritten& key : keys) ORRERY_ASSERT(commit > key.commit_above && commit >= key.lock.min_commit);
 }
 
 }  // namespace
@@ -104,6 +127,7 @@ Result<PrewriteAnswer> Commands::Prewrite(RegionId region, const PrewriteTerms& 
   const bool chooses = (terms.async_commit || terms.one_phase) && leaders_.MayChooseCommits(prewriting.turn);
   if (chooses) {
     least_commit = LeastCommit(terms, prewriting.keys, leaders_.lock_table().largest_read());
+    if (least_commit) AssertMayCommitAt(*least_commit, terms, prewriting.keys);
   }
   if (!terms.one_phase) return WriteLocks(prewriting, least_commit, deadline);
   if (least_commit && !prewriting.Any(Kind::kKept)) return CommitAtOnce(prewriting, *least_commit, deadline);
@@ -126,6 +150,7 @@ Status Commands::DecideKeys(Prewriting& prewriting) const {
     const KeyState state = std::move(states[i]);
     std::variant<Prewritten, Refusal> decided = DecidePrewrite(prewriting.terms, mutation, state);
     if (Prewritten* key = std::get_if<Prewritten>(&decided)) {
+      if (key->kind == Kind::kNewLock) AssertMayLock(prewriting.terms, mutation, state, key->lock);
       prewriting.keys.push_back(std::move(*key));
       continue;
     }

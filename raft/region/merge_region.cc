@@ -1,6 +1,7 @@
 #include "raft/region/observer.h"
 #include "raft/region/peer.h"
 #include "raft/region/region_keys.h"
+#include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
 #include "runtime/runtime.h"
 
@@ -61,6 +62,14 @@ ApplyOutcome Peer::ApplyMerge(ApplyBatch& batch, LogIndex index, const RegionCom
     ORRERY_PROBE(context_.runtime.probes, "region.merge.no_effect");
     return ApplyOutcome{.code = StatusCode::kConflict, .index = index};
   }
+  const bool absorbs = command.merge_step == MergeStep::kAbsorb;
+  ORRERY_ASSERT(!begins || merge_.role == MergeRole::kNone);
+  ORRERY_ASSERT(!absorbs || (merge_.role == MergeRole::kExpecting && merge_.attempt == command.merge));
+  ORRERY_ASSERT(absorbs || change->begin == region.begin);
+  // Only the end of its own attempt thaws a source, and no freeze of that attempt has an effect afterwards.
+  const bool thaws = command.merge_step == MergeStep::kThaw;
+  ORRERY_ASSERT(merge_.role != MergeRole::kFrozen || (thaws && merge_.attempt == command.merge));
+  ORRERY_ASSERT(!thaws || change->version != command.merge.source_epoch.version);
   CountMergeStep(context_.runtime.probes, command.merge_step);
   if (command.merge_step == MergeStep::kAbsorb) batch.absorbed = command.merge.source;
   if (change->version != region.epoch.version) {
