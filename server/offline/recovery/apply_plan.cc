@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
 #include "runtime/disk.h"
 #include "runtime/offload.h"
@@ -84,6 +85,8 @@ Status ChangeRegions(Runtime& runtime, StoreDirectory& directory, const Plan& pl
     return Status(StatusCode::kCorruption, "the replica of region " + ToString(region) + " is missing");
   }
   ORRERY_RETURN_IF_ERROR(RemoveReplicas(directory, plan, staying));
+  for (const RegionId region : directory.logs().Groups())
+    ORRERY_ASSERT(region == kPdRegion || staying.contains(region));
   ORRERY_RETURN_IF_ERROR(ClearOtherRows(directory, with_rows));
   for (const auto& [source, pieces] : by_source) {
     for (const Piece* piece : pieces) {

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "raft/region/store.h"
+#include "runtime/base/assert.h"
 #include "runtime/base/random.h"
 
 namespace orrery::recovery {
@@ -34,6 +35,7 @@ std::vector<const Configuration*> ConfigurationsInForce(const std::vector<Copy>&
 
 Census::Census(std::span<const Survey> surveys) {
   for (const Survey& survey : surveys) {
+    ORRERY_ASSERT(!survivors_.contains(survey.store.store));
     survivors_[survey.store.store] = survey.store.incarnation;
     for (const RemovedReplica& removed : survey.removed) removed_[removed.region][survey.store.store] = removed.peer;
     for (const Replica& replica : survey.replicas) {

@@ -4,6 +4,7 @@
 
 #include "raft/region/group_storage.h"
 #include "raft/region/region_keys.h"
+#include "runtime/base/assert.h"
 #include "runtime/base/tunable_size.h"
 #include "server/offline/recovery/stopped_store.h"
 #include "storage/for_each_row.h"
@@ -28,11 +29,13 @@ void DeleteMachineRows(RegionId region, WriteBatch& batch) {
 }
 
 Result<RegionRecord> RecordOf(LogStore& logs, RegionId region) {
+  ORRERY_ASSERT(logs.Find(region) != nullptr);
   return DecodeRegionRecord(logs.Find(region)->Record(GroupRecord::kRegionState));
 }
 
 /// Imports nothing into the range, unless it is empty already.
 Status ClearRange(Engine& engine, ByteView begin, ByteView end) {
+  ORRERY_ASSERT(end.empty() || begin < end);
   const std::vector<KeyRange> ranges = ReplicatedRows(begin, end);
   bool has_rows = false;
   for (const KeyRange& range : ranges) {

@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "api/keys.h"
+#include "runtime/base/assert.h"
 
 namespace orrery::recovery {
 namespace {
@@ -40,6 +41,7 @@ Intervals CutAtAllBorders(const Census& census) {
 /// Requires: the copies of one group are offered one after the other, the best first.
 Status Offer(const Stretch& offer, Intervals& intervals) {
   const RegionId group = offer.copy.replica->applied.id;
+  ORRERY_ASSERT(intervals.contains(offer.part->begin) && intervals.contains(offer.part->end));
   for (auto at = intervals.find(offer.part->begin); at != intervals.end() && offer.part->Contains(at->first); ++at) {
     Interval& interval = at->second;
     if (std::exchange(interval.last_offered, group) == group) continue;

@@ -6,6 +6,7 @@
 #include "raft/region/envelope.h"
 #include "raft/region/group_storage.h"
 #include "raft/region/region_keys.h"
+#include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_size.h"
 #include "server/offline/recovery/log_replay.h"
@@ -75,6 +76,11 @@ Status ReplayRows(StoreDirectory& directory, Probes& probes, std::span<const Pie
 
 Status FoundPieces(StoreDirectory& directory, Probes& probes, std::span<const Piece* const> pieces,
                    Timestamp removal_point) {
+  ORRERY_ASSERT(!pieces.empty());
+  for (const Piece* piece : pieces) {
+    ORRERY_ASSERT(piece->source == pieces.front()->source);
+    ORRERY_ASSERT(piece->store() == directory.ident().store);
+  }
   const Piece& first = *pieces.front();
   LogStore& logs = directory.logs();
   if (IsFounded(logs, first.region)) return Status::Ok();

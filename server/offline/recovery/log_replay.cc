@@ -8,6 +8,7 @@
 #include "raft/region/group_storage.h"
 #include "raft/region/region_keys.h"
 #include "raft/region/split.h"
+#include "runtime/base/assert.h"
 #include "runtime/base/tunable_size.h"
 #include "storage/store_directory.h"
 
@@ -53,12 +54,16 @@ class LogWalk {
       ORRERY_RETURN_IF_ERROR(
           storage_.Entries(replica_.last_index.Next(), storage_.LastIndex().Next(), kReadBytes.Get(), entries));
       for (const raft::Entry& entry : entries) {
+        ORRERY_ASSERT(entry.index == replica_.last_index.Next());
         ORRERY_RETURN_IF_ERROR(Step(entry).Wrap("entry " + ToString(entry.index)));
         if (stopped_) break;
         replica_.last_index = entry.index;
         replica_.last_term = entry.term;
       }
     }
+    ORRERY_ASSERT(stopped_ || replica_.last_index >= storage_.LastIndex());
+    ORRERY_ASSERT(replica_.reshaping ||
+                  (replica_.parts.empty() && region_.epoch.version == replica_.applied.epoch.version));
     ORRERY_RETURN_IF_ERROR(SetMembers(conf_, region_));
     replica_.parts.insert(replica_.parts.begin(), region_);
     if (merge_.role != MergeRole::kNone) replica_.merge_attempt = EncodeMergeAttempt(merge_.attempt);
@@ -171,6 +176,7 @@ class LogWalk {
 }  // namespace
 
 Result<Replica> ReplayLog(StoreDirectory& directory, RegionId region, const ReplayListener& listener) {
+  ORRERY_ASSERT(directory.logs().Find(region) != nullptr);
   Result<Replica> replica = LogWalk(directory, *directory.logs().Find(region), listener, true).Run();
   return replica.ok() ? std::move(replica) : replica.status().Wrap("region " + ToString(region));
 }

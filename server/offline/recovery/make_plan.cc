@@ -8,6 +8,7 @@
 #include "server/offline/recovery/coverage.h"
 #include "server/offline/recovery/files.h"
 #include "server/offline/recovery/pd_founding.h"
+#include "server/offline/recovery/plan_invariants.h"
 
 namespace orrery::recovery {
 namespace {
@@ -93,6 +94,7 @@ class Planner {
     AssignReplicas();
     if (!is_static_) FoundPd(surveys_, census_, pd_, plan_);
     plan_.new_cluster = NewClusterIdOf(plan_);
+    AssertInvariants(plan_, surveys_, census_);
     return plan_;
   }
 
@@ -116,6 +118,9 @@ class Planner {
 
   Status Place(const Stretch& stretch) {
     if (const Region* intact = stretch.complete ? census_.Intact(stretch.part->id) : nullptr) {
+      if (intact->begin != stretch.begin || intact->end != stretch.end) {
+        return Status(StatusCode::kConflict, "the surveys disagree about the keys of " + ToString(*intact));
+      }
       plan_.kept.push_back(*intact);
       return Status::Ok();
     }

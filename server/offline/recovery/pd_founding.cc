@@ -7,6 +7,7 @@
 #include "api/keys.h"
 #include "pd/etcd/etcd_command.h"
 #include "raft/region/peer_id.h"
+#include "runtime/base/assert.h"
 
 namespace orrery::recovery {
 namespace {
@@ -145,6 +146,8 @@ void FoundPd(std::span<const Survey> surveys, const Census& census, const PdStat
     pd.rows = best->pd_rows;
     pd.index = census.groups().at(kPdRegion).copies.front().replica->last_index + kIndexMargin;
   }
+  ORRERY_ASSERT(!pd.complete || pd.source.valid());
+  ORRERY_ASSERT(plan.survivors.size() == surveys.size());
   for (const auto& [id, region] : state.regions().by_id()) pd.rows.erase(RegionRecordName(id));
   for (const Region& region : plan.kept) PutRecord(region, pd.rows);
   for (const Piece& piece : plan.pieces) PutRecord(piece.region, pd.rows);

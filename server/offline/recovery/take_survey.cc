@@ -7,6 +7,7 @@
 #include "pd/pd_machine.h"
 #include "raft/kv/data_machine.h"
 #include "raft/region/region_keys.h"
+#include "runtime/base/assert.h"
 #include "runtime/base/parse_digits.h"
 #include "runtime/offload.h"
 #include "runtime/runtime.h"
@@ -41,6 +42,12 @@ class Surveyor {
       const auto tombstone = tombstones.find(region);
       if (tombstone != tombstones.end() && tombstone->second.peer == Tombstone::kMerged) continue;
       ORRERY_RETURN_IF_ERROR(region == kPdRegion ? ReadPd() : ReadDataReplica(region));
+    }
+    for (const Replica& replica : survey_.replicas) {
+      for (const Region& part : replica.parts) {
+        ORRERY_ASSERT(part.id == kPdRegion || part.id.value() <= survey_.maxima.region_id);
+        ORRERY_ASSERT(part.id == kPdRegion || part.epoch.version <= survey_.maxima.region_version);
+      }
     }
     ORRERY_RETURN_IF_ERROR(ReadRows());
     survey_.keyspaces.assign(keyspaces_.begin(), keyspaces_.end());
