@@ -9,6 +9,7 @@
 #include "pd/etcd/etcd_watchers.h"
 #include "pd/pd_machine.h"
 #include "raft/region/peer.h"
+#include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
@@ -136,6 +137,16 @@ class EtcdWatchService::Stream final : public GrpcHandler {
       waiting_bytes_ -= waiting_.front().size() + sizeof(Bytes);
       waiting_.pop_front();
       watchers_.Handle(request, has_room, state, responses);
+    }
+    ORRERY_ASSERT(service_.watcher_bytes_ >= cost_before);
+    ORRERY_ASSERT(waiting_.empty() == (waiting_bytes_ == 0));
+    for (const etcdserverpb::WatchResponse& response : responses) {
+      int64_t previous = 0;
+      for (const auto& event : response.events()) {
+        const int64_t revision = event.kv().mod_revision();
+        ORRERY_ASSERT(previous <= revision && revision <= state.head().revision);
+        previous = revision;
+      }
     }
     service_.watcher_bytes_ += watchers_.cost() - cost_before;
     return has_worked;

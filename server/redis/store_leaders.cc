@@ -6,6 +6,7 @@
 #include "raft/kv/data_machine.h"
 #include "raft/region/observer.h"
 #include "raft/region/store.h"
+#include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/future.h"
@@ -186,6 +187,7 @@ void StoreLeaders::NoteUse(FunctionRef<std::vector<Bytes>()> list_places, bool w
 }
 
 std::optional<RegionSnapshot> StoreLeaders::TakeSnapshot(ByteView row_key, Timestamp at) {
+  ORRERY_ASSERT(at == kUntimed || at == txn::kNewest || at <= parts_.leaders.lock_table().largest_read());
   Peer* const peer = parts_.store.FindByKey(row_key);
   if (peer == nullptr || !peer->is_leader() || !peer->region().Contains(row_key)) return std::nullopt;
   if (at < peer->machine_as<DataMachine>().garbage().safe) return std::nullopt;
@@ -197,6 +199,7 @@ std::optional<RegionSnapshot> StoreLeaders::TakeSnapshot(ByteView row_key, Times
 }
 
 bool StoreLeaders::MayReturn(const txn::SeenRow& row, Timestamp at) const {
+  ORRERY_ASSERT(row.commit <= at);
   return !row.lock && (at != kUntimed || parts_.leaders.IsVisible(row.commit));
 }
 
@@ -240,6 +243,9 @@ Result<std::vector<KeyValue>> StoreLeaders::ReadRows(const RegionSnapshot& snaps
     if (range.head_bytes != 0 && value.size() > range.head_bytes) Bytes(value, 0, range.head_bytes).swap(value);
     PushInSlices(found, {.key = TxnKeys().ClientKey((*next)->row_key), .value = std::move(value)});
     bytes += found.back().key.size() + found.back().value.size();
+    const Bytes& key = found.back().key;
+    ORRERY_ASSERT(range.begin <= key && key < range.end);
+    ORRERY_ASSERT(found.size() == 1 || (range.reverse ? key < found.end()[-2].key : key > found.end()[-2].key));
   }
   return found;
 }
@@ -269,6 +275,7 @@ Result<std::vector<KeyValue>> StoreLeaders::Scan(const RedisRange& range, Timest
 Status StoreLeaders::Commit(const RedisLocalCommit& commit, Deadline deadline) {
   // Legal: the transaction may have taken long.
   if (parts_.runtime.probes.Buggify("redis.local.slow_commit", 0.2)) parts_.runtime.scheduler.SleepFor(kSlowLocalStep);
+  ORRERY_ASSERT(!commit.rows.empty());
   const Peer* const peer = parts_.store.FindByKey(RedisRowKey(commit.rows.front().key));
   if (peer == nullptr || !peer->is_leader()) return NotLocal();
   std::vector<txn::KeyMutation> mutations;

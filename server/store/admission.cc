@@ -42,12 +42,14 @@ void Admission::Add(const Charge& charge) {
 }
 
 void Admission::Remove(const Charge& charge) {
+  ORRERY_ASSERT(bytes_ >= charge.bytes && writes_by_width_[std::bit_width(charge.bytes)] > 0);
   bytes_ -= charge.bytes;
   --writes_by_width_[std::bit_width(charge.bytes)];
   const auto held = bytes_by_period_.find({charge.region, charge.period});
   ORRERY_ASSERT(held != bytes_by_period_.end() && held->second >= charge.bytes);
   held->second -= charge.bytes;
   if (held->second == 0) bytes_by_period_.erase(held);
+  ORRERY_ASSERT((bytes_ == 0) == bytes_by_period_.empty());
 }
 
 bool Admission::PassesStuckRegions(const Charge& charge) const {

@@ -5,6 +5,7 @@
 #include "client/inspect.h"
 #include "raft/region/store.h"
 #include "runtime/address_book.h"
+#include "runtime/base/assert.h"
 #include "runtime/base/counted.h"
 #include "runtime/base/probe.h"
 #include "runtime/log.h"
@@ -40,6 +41,8 @@ Status VersionGate::Prepare(uint32_t version) {
   if (changes_ > 0) return Status(StatusCode::kBusy, "a membership change is in progress");
   ORRERY_PROBE(runtime_.probes, "server.version.preparing");
   ORRERY_RETURN_IF_ERROR(directory_.RaiseFormat(version));
+  ORRERY_ASSERT(prepared_version() == version);
+  ORRERY_ASSERT(changes_ == 0);  // A store could join without being prepared.
   ORRERY_LOG(runtime_.log, LogLevel::kInfo, "node", "prepared for cluster version {}", version);
   return Status::Ok();
 }

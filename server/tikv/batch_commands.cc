@@ -4,6 +4,7 @@
 
 #include "api/proto/tikvpb.pb.h"
 #include "api/protocol/large_messages.h"
+#include "runtime/base/assert.h"
 #include "server/store/access/method_rules.h"
 
 namespace orrery {
@@ -147,6 +148,8 @@ void BatchCommands::OnMessage(GrpcServerCall& call, ByteView message) {
 
 void BatchCommands::BeforeWrite(GrpcServerCall& call) {
   if (ready_.request_ids_size() == 0) return;
+  ORRERY_ASSERT(ready_.responses_size() == ready_.request_ids_size());
+  ORRERY_ASSERT(open_ >= static_cast<size_t>(ready_.request_ids_size()));  // No request is answered twice.
   open_ -= static_cast<size_t>(ready_.request_ids_size());
   std::exchange(is_large_, false) ? call.SendLarge(std::make_unique<BatchCommandsResponse>(std::move(ready_)))
                                   : call.Send(ready_);

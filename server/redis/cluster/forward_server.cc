@@ -1,6 +1,7 @@
 #include "server/redis/cluster/forward_server.h"
 
 #include "api/methods.h"
+#include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
@@ -48,6 +49,7 @@ void RedisForwardServer::Run::Take(const RedisForwardRequest& request, Responder
 }
 
 void RedisForwardServer::Run::AskPermission(RedisCommitId commit, Bytes result) {
+  ORRERY_ASSERT(state_.verdict == ServedVerdict::kRunning || state_.verdict == ServedVerdict::kPrepared);
   state_.verdict = ServedVerdict::kPrepared;
   ++state_.attempt.number;
   state_.commit = std::move(commit);
@@ -58,6 +60,7 @@ void RedisForwardServer::Run::AskPermission(RedisCommitId commit, Bytes result) 
 }
 
 bool RedisForwardServer::Run::AwaitPermission() {
+  ORRERY_ASSERT(state_.attempt.number > 0);
   const ScopedStage stage("permission");
   const auto is_permitted = [this] { return state_.verdict == ServedVerdict::kRunning; };
   const Duration timeout = kPermissionTimeout.Get();
@@ -110,6 +113,7 @@ void RedisForwardServer::Execute(Runs::iterator entry, ByteView work) {
 }
 
 void RedisForwardServer::Finish(Runs::iterator entry, std::optional<Bytes> result) {
+  ORRERY_ASSERT(running_ > 0);
   --running_;
   Run& run = entry->second;
   run.state_.verdict = result ? ServedVerdict::kDone : ServedVerdict::kDeclined;

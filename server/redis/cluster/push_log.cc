@@ -1,8 +1,10 @@
 #include "server/redis/cluster/push_log.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "api/methods.h"
+#include "runtime/base/assert.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 
@@ -68,6 +70,7 @@ void RedisPushLog::Receive(NodeId from, ByteView bytes, Responder responder) {
 }
 
 Bytes RedisPushLog::Since(uint64_t log, uint64_t position) const {
+  ORRERY_ASSERT(keys_.size() == std::min<uint64_t>(end_, kPushLogKeysMax));
   RedisPushes pushes{.log = id_, .position = end_};
   pushes.missed = log != id_ || position > end_ || end_ - position > keys_.size();
   if (!pushes.missed) pushes.keys.assign(keys_.end() - static_cast<std::ptrdiff_t>(end_ - position), keys_.end());

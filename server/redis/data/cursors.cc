@@ -1,5 +1,7 @@
 #include "server/redis/data/cursors.h"
 
+#include "runtime/base/assert.h"
+
 namespace orrery {
 namespace {
 
@@ -25,6 +27,7 @@ void RedisCursors::Recent::Add(uint64_t cursor, Bytes position) {
     positions.erase(order.front());
     order.pop_front();
   }
+  ORRERY_ASSERT(order.size() == positions.size());
 }
 
 std::optional<Bytes> RedisCursors::Find(uint64_t cursor) const {

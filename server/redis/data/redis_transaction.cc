@@ -98,6 +98,7 @@ void RedisTransaction::AddEvent(const Bytes& place, char kind, std::string name)
   if (no_room_.ok()) no_room_ = ChargeRedisMemory(for_writes_, written_bytes_);
   PushInSlices(events_, {.place = place, .kind = kind, .name = std::move(name), .number = events_.size()});
   event_savepoints_.push_back(Save());
+  ORRERY_ASSERT(event_savepoints_.size() == events_.size());
 }
 
 Status RedisTransaction::WriteEvents() {

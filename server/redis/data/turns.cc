@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "runtime/base/assert.h"
 #include "runtime/fiber/fiber.h"
 #include "runtime/fiber/stage_times.h"
 #include "server/redis/data/large_containers.h"
@@ -26,6 +27,7 @@ RedisTurns::Turn::~Turn() {
 void RedisTurns::Turn::Release() {
   while (entered_ > 0) {
     const auto entry = turns_.entries_.find(places_[--entered_]);
+    ORRERY_ASSERT(entry != turns_.entries_.end() && entry->second.users > 0);
     if (entered_ < taken_) entry->second.mutex.Unlock();
     if (--entry->second.users == 0) turns_.entries_.erase(entry);
     YieldAfterWork();
@@ -37,6 +39,8 @@ bool RedisTurns::Turn::Take(Deadline deadline) {
   const ScopedStage stage("key wait");
   for (; taken_ < places_.size(); ++taken_) {
     YieldAfterWork(WorkOfBytes(places_[taken_].size()));
+    ORRERY_ASSERT(entered_ == taken_);
+    ORRERY_ASSERT(taken_ == 0 || places_[taken_ - 1] < places_[taken_]);  // In any other order, turns can deadlock.
     Entry& entry = turns_.entries_[Bytes(places_[taken_])];
     ++entry.users;
     ++entered_;

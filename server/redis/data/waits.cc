@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "runtime/base/assert.h"
 #include "server/redis/data/large_containers.h"
 
 namespace orrery {
@@ -20,7 +21,9 @@ RedisWaits::Waiter::Waiter(RedisWaits& waits, std::span<const Bytes> places, Red
 RedisWaits::Waiter::~Waiter() {
   for (const RedisDigest key : keys_) {
     const auto queue = waits_.waiters_.find(key);
-    std::erase(queue->second, this);
+    ORRERY_ASSERT(queue != waits_.waiters_.end());
+    const size_t left = std::erase(queue->second, this);
+    ORRERY_ASSERT(left == 1);
     if (queue->second.empty()) {
       waits_.waiters_.erase(queue);
     } else if (type_ != RedisType::kStream || group_) {

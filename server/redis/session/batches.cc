@@ -35,6 +35,10 @@ class RedisBatches::Running {
       if (!free) ORRERY_PROBE(batches_.service_.runtime().probes, "redis.waits_for_key");
       return free;
     });
+    ORRERY_ASSERT(!batch_.empty() && batches_.running_.size() < batches_.at_once_max_);
+    for (const Entry* entry : batch_) {
+      for (const Bytes& place : entry->job.places) ORRERY_ASSERT(!batches_.busy_.contains(place));
+    }
     for (size_t i = 0; batches_.writes_ && i < batch_.size(); ++i) {
       for (const Bytes& place : batch_[i]->job.places) {
         if (batches_.busy_.insert(place).second) writes_.push_back(place);
@@ -53,7 +57,10 @@ class RedisBatches::Running {
       }
       entry->changed.NotifyAll();
     }
-    for (const Bytes& place : writes_) batches_.busy_.erase(place);
+    for (const Bytes& place : writes_) {
+      const size_t freed = batches_.busy_.erase(place);
+      ORRERY_ASSERT(freed == 1);
+    }
     batches_.WakeNext();
   }
   Running(const Running&) = delete;
@@ -84,6 +91,7 @@ class RedisBatches::Running {
   void TakeWaiting(FunctionRef<bool(const Job&)> wanted) {
     std::erase_if(batches_.waiting_, [&](Entry* entry) {
       if (kJobsMax.ReachedBy(batch_.size()) || kPlacesMax.ReachedBy(places_) || !wanted(entry->job)) return false;
+      ORRERY_ASSERT(entry->stage == Stage::kWaits);
       entry->stage = Stage::kRuns;
       places_ += entry->job.places.size() + entry->job.members.size();
       batch_.push_back(entry);
@@ -145,6 +153,9 @@ Status RedisBatches::Run(const Job& job) {
     Lead();
     ORRERY_ASSERT(entry.stage == Stage::kAlone || entry.stage == Stage::kDone);
   }
+  // A job that may have taken effect never runs again.
+  ORRERY_ASSERT(entry.stage != Stage::kAlone ||
+                (!entry.status.ok() && entry.status.code() != StatusCode::kUnknownOutcome));
   return entry.stage == Stage::kAlone ? RunAlone(job) : entry.status;
 }
 
@@ -185,6 +196,7 @@ void RedisBatches::Lead() {
   const bool again = !alone && !status.ok() && status.code() != StatusCode::kUnknownOutcome;
   for (Entry* entry : batch) {
     if (entry == nullptr) continue;
+    ORRERY_ASSERT(entry->stage == Stage::kRuns);
     entry->status = status;
     entry->stage = again ? Stage::kAlone : Stage::kDone;
   }

@@ -5,6 +5,7 @@
 
 #include "api/access_denied.h"
 #include "api/protocol/stall_watch.h"
+#include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
 #include "runtime/runtime.h"
 #include "server/redis/commands/arguments.h"
@@ -93,6 +94,7 @@ void RedisCommandSession::AddHints(std::span<const Order> orders, RedisBatches::
 }
 
 Status RedisCommandSession::RunTogether(std::span<const Order> orders, RespWriter& reply) {
+  ORRERY_ASSERT(!orders.empty());
   const RedisCommand& first = *orders.front().command;
   const size_t begin = reply.size();
   Status deferred;
@@ -178,6 +180,7 @@ Status RedisCommandSession::RunAlone(const Order& order, RespWriter& reply, Atte
 }
 
 Status RedisCommandSession::RunQueued(RespWriter& reply) {
+  ORRERY_ASSERT(queued_ && !queued_->broken);
   const std::span<const Order> orders = queued_->orders;
   NoteUse(orders);
   // SELECT among them is rare: then turns are taken at other keys, which costs time only.

@@ -1,9 +1,11 @@
 #include "server/store/access/policy_keeper.h"
 
+#include <optional>
 #include <utility>
 
 #include "api/cluster_api.h"
 #include "client/pd_client.h"
+#include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
@@ -94,11 +96,15 @@ Status PolicyKeeper::Refresh(PdClient& pd, Deadline deadline) {
   ORRERY_ASSIGN_OR_RETURN(const Bytes answer, pd.Ask(AccessMethod::kRead, known.SerializeAsString(), deadline));
   ORRERY_ASSIGN_OR_RETURN(auto response, ParseClusterMessage<accesspb::FetchResponse>(answer));
   const MutexLock lock(writing_);
+  const auto age = [this] { return users_ ? std::optional(AgeOrderOf(users_->snapshot())) : std::nullopt; };
+  const auto age_before = age();
   // Answers may overtake each other.
   if (response.has_snapshot() && (!users_ || AgeOrderOf(response.snapshot()) > AgeOrderOf(users_->snapshot()))) {
     users_ = std::make_unique<UserDirectory>(std::move(*response.mutable_snapshot()));
     durable_ = false;
   }
+  ORRERY_ASSERT(age() >= age_before);
+  ORRERY_ASSERT(age() == age_before || !durable_);
   return durable_ || !users_ ? Status::Ok() : Persist();
 }
 

@@ -2,6 +2,7 @@
 #include "api/too_old.h"
 #include "raft/kv/data_machine.h"
 #include "raft/kv/raw_store.h"
+#include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
@@ -65,6 +66,8 @@ Status BackupService::Export(const backuppb::ExportRequest& request, Deadline de
   ORRERY_RETURN_IF_ERROR(snapshot.status());
   ORRERY_ASSIGN_OR_RETURN(const KeySpan range, Clip(snapshot->region(), asked.begin, asked.end));
   ORRERY_ASSIGN_OR_RETURN(ExportPage page, ExportVersions(*snapshot, range, view, PageBytes(request)));
+  ORRERY_ASSERT(page.locks.empty() || page.next <= page.locks.front().row_key);
+  ORRERY_ASSERT(range.end.empty() || page.next <= range.end);
   if (!page.locks.empty()) ORRERY_PROBE(parts_.runtime.probes, "server.backup.met_lock");
   response.set_rows(std::move(page.rows));
   response.set_next(std::move(page.next));
@@ -164,6 +167,7 @@ Status BackupService::ConfirmPin(const backuppb::PinRequest& request, Deadline d
                                present->snapshot.region().epoch.version == pinned.epoch.version &&
                                present->term == pin->term;
   if (same_leadership && present->row_writes == pin->row_writes) {
+    ORRERY_ASSERT(present->snapshot.applied() >= pin->snapshot.applied());
     pins_.Confirm(id, PinHold(request.hold_ms()));
     return Status::Ok();
   }

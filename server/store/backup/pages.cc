@@ -146,6 +146,7 @@ Result<ExportPage> ExportVersions(const RegionSnapshot& snapshot, const KeySpan&
     }
     ORRERY_ASSIGN_OR_RETURN(const std::optional<txn::Version> version, versions.ChangeAt(view.at));
     if (!version || version->record.kind != txn::CommitKind::kPut) continue;
+    ORRERY_ASSERT(version->commit <= view.at);
     ByteView value;
     if (version->record.value) {
       value = *version->record.value;

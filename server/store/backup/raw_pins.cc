@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
@@ -29,6 +30,8 @@ Result<uint64_t> RawPins::Add(uint64_t cut, RawPin pin, std::shared_ptr<void> pa
                    .pause = std::move(pause),
                    .pause_ends = pause_ends,
                    .expires = pause_ends + kUnconfirmedPinHold.Get()};
+  ORRERY_ASSERT(ids_.size() == held_.size());
+  ORRERY_ASSERT(!WasReleased(cut));
   if (!std::exchange(is_expiring_, true)) expiring_ = runtime_.domain.Spawn("raw pins", [this] { Expire(); });
   added_.NotifyAll();
   return id;

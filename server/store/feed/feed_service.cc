@@ -8,6 +8,7 @@
 #include "api/protocol/rpc_door.h"
 #include "raft/kv/data_machine.h"
 #include "raft/region/store.h"
+#include "runtime/base/assert.h"
 #include "runtime/base/metrics.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
@@ -228,6 +229,11 @@ class FeedService::Pull {
     const auto& machine = parts_.store.Find(RegionId(question.region()))->machine_as<DataMachine>();
     const Timestamp oldest = request_.snapshot() ? area.from.Next() : area.from;
     if (oldest < machine.garbage().safe) return CursorTooOld(oldest, machine.garbage().safe);
+    // No commit within the interval can follow the snapshot without a lock that the snapshot shows.
+    txn::LockTable& in_memory = parts_.leaders.lock_table();
+    ORRERY_ASSERT(area.to <= in_memory.largest_read());
+    ORRERY_ASSERT(in_memory.AwaitFree(area.keys.begin, area.keys.end, area.to, Deadline::At(Instant::Min())));
+    ORRERY_ASSERT(led.leadership->region().Covers(area.keys.begin, area.keys.end));
     const RegionSnapshot snapshot = led.leadership->Snapshot();
     if (const Status open = snapshot.CheckOpen(area.keys.begin, area.keys.end); !open.ok()) {
       ORRERY_PROBE(parts_.runtime.probes, "server.feed.fenced");
@@ -250,6 +256,13 @@ class FeedService::Pull {
       ++service_.scans_;
       ORRERY_ASSIGN_OR_RETURN(changes, txn::ScanChanges(snapshot, area, with_image, bytes_max_ - bytes_));
       answer.set_erased_at(erased_at.value());
+    }
+    ORRERY_ASSERT(area.from <= area.to && area.to <= Timestamp(request_.to()));
+    ORRERY_ASSERT(locked_from == Timestamp() || area.to < locked_from);
+    ORRERY_ASSERT(area.keys.end <= question.end());
+    for (const txn::CommittedChange& change : changes) {
+      ORRERY_ASSERT(area.from < change.commit && change.commit <= area.to);
+      ORRERY_ASSERT(area.keys.Contains(change.row_key));
     }
     answer.set_outcome(area.to.Next() == locked_from ? feedpb::Answer::BLOCKED : feedpb::Answer::ANSWERED);
     answer.set_resolved(area.to.value());

@@ -103,6 +103,7 @@ Status RawView::Walk(ByteView begin, ByteView end, bool reverse, FunctionRef<boo
     row->SeekToFirst();
   }
   while (row->Valid()) {
+    ORRERY_ASSERT(row->key() >= begin && (end.empty() || row->key() < end));
     ORRERY_ASSIGN_OR_RETURN(const std::optional<ByteView> value, Present(row->value()));
     if (time_first_ || (value && !visit(row->key(), *value))) return Status::Ok();
     if (reverse) {
@@ -172,6 +173,8 @@ void RawReader::AnswerSlowly(PointRead read, RawState state) {
 }
 
 void RawReader::AnswerWith(PointRead read, const RawState& state, const std::optional<Bytes>& stored) {
+  ORRERY_ASSERT(read.version == 0 || read.version == state.snapshot.region().epoch.version);
+  ORRERY_ASSERT(state.snapshot.CheckOpen(read.row_key).ok());
   std::optional<RawValue> value;
   if (stored) {
     const Result<RawValue> decoded = DecodeRawValue(*stored);

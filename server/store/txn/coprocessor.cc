@@ -1,4 +1,5 @@
 #include "api/limits.h"
+#include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
@@ -92,6 +93,7 @@ class TxnService::RegionPairs final : public cop::PairSource {
         parts_.lock = ToProto(*row->lock, row->row_key, parts_.call.keys);
         return Status(StatusCode::kConflict, "a key is locked");
       }
+      ORRERY_ASSERT(row->commit <= parts_.view.at);
       ORRERY_RETURN_IF_ERROR(reading_.Set(std::max(reading_.bytes(), row->value.size())));
       parts_.progress.last_row = std::move(row->row_key);
       return std::optional(

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "api/pd_admin_api.h"
+#include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/base/tunable_size.h"
@@ -141,6 +142,7 @@ Status GarbageCollector::Collect(RegionId region, const txn::Led& led, const Gar
     ORRERY_RETURN_IF_ERROR(txn::EnterSafePoint(parts_.leaders, region, orders.safe, Soon()));
     ORRERY_RETURN_IF_ERROR(Resolve(region, orders.safe));
     if (!same()) return Status::Ok();
+    ORRERY_ASSERT(led.garbage->safe >= orders.safe);  // Else an old transaction could still lock a key.
     progress.resolved = orders.safe;
     resolved_.Raise(led.leadership->region().begin, led.leadership->region().end, orders.safe);
   }

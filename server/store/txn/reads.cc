@@ -1,6 +1,7 @@
 #include "api/limits.h"
 #include "api/too_old.h"
 #include "raft/kv/data_machine.h"
+#include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/future.h"
@@ -71,6 +72,11 @@ void WantCommits(txn::ReadView& view) {
   view.committed.clear();
 }
 
+/// Whether no key of [begin, end) is being committed at or before `at`. Once a read has waited for that, it stays so.
+bool HasNoCommitUnderWay(txn::LockTable& locks, ByteView begin, ByteView end, Timestamp at) {
+  return at == txn::kNewest || locks.AwaitFree(begin, end, at, Deadline::At(Instant::Min()));
+}
+
 }  // namespace
 
 Result<txn::ReadView> TxnService::ViewOf(const Call& call, uint64_t version) {
@@ -97,6 +103,8 @@ Result<RegionSnapshot> TxnService::Read(const Call& call, Timestamp at, const st
     YieldAfterWork();
     if (!snapshot.region().Contains(row_key)) return Moved(snapshot.region());
     ORRERY_RETURN_IF_ERROR(snapshot.CheckOpen(row_key));
+    ORRERY_ASSERT(may_follow || !lock_table_.Holds(row_key) ||
+                  HasNoCommitUnderWay(lock_table_, row_key, row_key + '\0', at));
   }
   ClearInSlices(ranges);
   return snapshot;
@@ -133,6 +141,8 @@ Result<RegionSnapshot> TxnService::AwaitState(const Call& call, Timestamp at, co
     }
   }
   ORRERY_RETURN_IF_ERROR(AwaitCommits(call, at, ranges));
+  ORRERY_ASSERT(at == txn::kNewest || at <= lock_table_.largest_read());
+  ORRERY_ASSERT(ranges.empty() || HasNoCommitUnderWay(lock_table_, ranges.back().begin, ranges.back().end, at));
   Result<RegionSnapshot> snapshot = TakeSnapshot(call, at);
   // Legal: a read may wait for its budget or for the disk, while newer states are written and read.
   if (runtime_.probes.Buggify("server.txn.slow_read", 0.1)) runtime_.scheduler.SleepFor(kSlowRead);
@@ -240,6 +250,8 @@ bool TxnService::TryGet(const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse
     traffic_.Explain(row_key, *response.mutable_region_error());
     return true;
   }
+  ORRERY_ASSERT(at == txn::kNewest || at <= lock_table_.largest_read());
+  ORRERY_ASSERT(!*row || (*row)->commit <= at);
   ORRERY_PROBE(runtime_.probes, "server.txn.get_at_once");
   AnswerGet(request, *std::move(row), response);
   return true;
@@ -256,6 +268,7 @@ Status TxnService::Get(Call& call, const kvrpcpb::GetRequest& request, kvrpcpb::
   ReadBudget::Ticket ticket(read_budget_, call.deadline);
   ORRERY_RETURN_IF_ERROR(ticket.Begin());
   ORRERY_ASSIGN_OR_RETURN(std::optional<SeenRow> row, txn::ReadRow(snapshot, view, call.row_key));
+  ORRERY_ASSERT(!row || row->commit <= view.at);
   ticket.Finish(row ? row->value.size() : 0);
   AnswerGet(request, std::move(row), response);
   return Status::Ok();
@@ -281,6 +294,7 @@ Status TxnService::BatchGet(Call& call, const kvrpcpb::BatchGetRequest& request,
       if (call.deadline.PassedAt(runtime_.clock.Now())) return ReadAbandoned();
     }
     ORRERY_ASSIGN_OR_RETURN(std::optional<SeenRow> row, txn::ReadRow(snapshot, view, row_key));
+    ORRERY_ASSERT(!row || row->commit <= view.at);
     const size_t read_bytes = row ? row->value.size() : 0;
     has_large |= read_bytes >= kLargeValueBytes;
     if (read_bytes > whole_bytes_left) {
@@ -329,9 +343,14 @@ Status TxnService::Scan(Call& call, const kvrpcpb::ScanRequest& request, kvrpcpb
                       .keys_only = request.key_only(),
                       .rows_expected = request.limit()});
   size_t bytes = 0;
+  Bytes previous;
   while (static_cast<uint32_t>(response.pairs_size()) < request.limit()) {
     ORRERY_ASSIGN_OR_RETURN(std::optional<SeenRow> row, scan.Next());
     if (!row) break;
+    ORRERY_ASSERT(row->commit <= view.at);
+    ORRERY_ASSERT(row->row_key >= range.begin && (range.end.empty() || row->row_key < range.end));
+    ORRERY_ASSERT(previous.empty() || (request.reverse() ? row->row_key < previous : row->row_key > previous));
+    previous = row->row_key;
     const size_t read_bytes = row->value.size();
     if (read_bytes >= kLargeValueBytes && call.deadline.PassedAt(runtime_.clock.Now())) return ReadAbandoned();
     CutToHead(*row, request.head_bytes());

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "runtime/base/assert.h"
 #include "runtime/base/tunable_size.h"
 #include "server/redis/commands/shared.h"
 
@@ -68,6 +69,7 @@ RedisRange RedisList::Bounds(bool from_left) const {
 }
 
 Result<Bytes> RedisList::PositionOf(int64_t index) {
+  ORRERY_ASSERT(0 <= index && index < size());
   if (!index_) return NumberBytes(first_ + static_cast<uint64_t>(index));
   const bool from_left = index < size() - index;
   RedisSelection one{
@@ -95,6 +97,7 @@ Status RedisList::Set(int64_t index, Bytes element) {
 }
 
 Result<RedisSelection> RedisList::Select(const Slice& slice) {
+  ORRERY_ASSERT(0 <= slice.begin && slice.begin <= slice.end && slice.end <= size());
   if (slice.size() == 0) return RedisSelection{.limit = 0, .exact = true};
   RedisRange range = Bounds(true);
   if (slice.begin > 0) {
@@ -151,6 +154,7 @@ Status RedisList::Push(bool left, Bytes element) {
 }
 
 Status RedisList::Take(bool left, int64_t count, Elements* taken) {
+  ORRERY_ASSERT(0 <= count && count <= size());
   if (count == 0) return Status::Ok();
   if (!index_) {
     if (taken != nullptr) {
@@ -213,6 +217,7 @@ Status RedisList::MakeSparse() {
 }
 
 Status RedisList::Erase(const std::vector<Spot>& spots) {
+  ORRERY_ASSERT(!spots.empty());
   const auto [low, high] = std::minmax(spots.front().index, spots.back().index);
   const bool left = high + 1 <= size() - low;
   const int64_t reach = left ? high + 1 : size() - low;
@@ -232,6 +237,7 @@ Status RedisList::Erase(const std::vector<Spot>& spots) {
 }
 
 Status RedisList::Insert(int64_t index, Bytes element) {
+  ORRERY_ASSERT(0 <= index && index <= size());
   constexpr TunableSize kFractionBytes("size.redis.rank_index", kPositionBytesMax - sizeof(uint64_t));
   const bool left = index < size() - index;
   const int64_t reach = left ? index : size() - index;
@@ -240,6 +246,8 @@ Status RedisList::Insert(int64_t index, Bytes element) {
     ORRERY_ASSIGN_OR_RETURN(const Bytes low, PositionOf(index - 1));
     ORRERY_ASSIGN_OR_RETURN(const Bytes high, PositionOf(index));
     const std::optional<Bytes> position = PositionBetween(low, high, sizeof(uint64_t) + kFractionBytes.Get());
+    // A damaged index may have named the neighbors in the wrong order.
+    ORRERY_ASSERT(!position || low >= high || (low < *position && *position < high));
     if (position) return PutNew(*position, std::move(element));
   }
   ORRERY_ASSIGN_OR_RETURN(Elements moved, Pop(left, reach));
@@ -250,6 +258,7 @@ Status RedisList::Insert(int64_t index, Bytes element) {
 }
 
 Status RedisList::Save() {
+  ORRERY_ASSERT(index_ || end_ - first_ == size_);
   if (index_ && size_ > 0) ORRERY_RETURN_IF_ERROR(rows_.SaveIndex(*index_, Bounds(true), kRedisRow, size_));
   return rows_.Save(size_, first_, index_ ? end_ : 0);
 }
