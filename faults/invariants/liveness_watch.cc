@@ -65,14 +65,16 @@ LivenessWatch::LivenessWatch(SimCluster& cluster, const RegionOptions& options)
 
 void LivenessWatch::OnAsked(const AvailabilityLaw::Client& client, const Asker& asker) {
   availability_.OnAsked(client, world_.Now());
-  asking_[client] = {.asker = asker,
-                     .mark = asker.tap == nullptr ? 0 : asker.tap->mark(),
-                     .under_way = true,
-                     .request = {.needs = {.process = client.node},
-                                 .client = client.number,
-                                 .workload = asker.workload,
-                                 .began = world_.Now(),
-                                 .timeout = asker.timeout}};
+  Asking asking;
+  asking.asker = asker;
+  asking.mark = asker.tap == nullptr ? 0 : asker.tap->mark();
+  asking.under_way = true;
+  asking.request.needs.process = client.node;
+  asking.request.client = client.number;
+  asking.request.workload = asker.workload;
+  asking.request.began = world_.Now();
+  asking.request.timeout = asker.timeout;
+  asking_[client] = std::move(asking);
 }
 
 const RequestInvariant::Request& LivenessWatch::End(const AvailabilityLaw::Client& client) {
