@@ -109,7 +109,7 @@ size_t RequestInvariant::CountFaultyStores(const Needs& needs, Duration now) con
 
 /// It may lose an attempt and a lookup at each faulty store, and wait once for its turn at a crowded one.
 Duration RequestInvariant::StallNeeded(const Ended& ended) const {
-  const Duration at_each = std::max<Duration>(kLastAttempt, 2 * ended.attempt_timeout);
+  const Duration at_each = 2 * ended.attempt_timeout;
   return kPatience + at_each * static_cast<int64_t>(ended.faulty_stores) + (crowded_ ? kLastAttempt : Duration(0));
 }
 
@@ -117,10 +117,12 @@ void RequestInvariant::Follow(const Request& request) {
   if (!is_counting_) return;
   timeouts_.Count(request.longest_stall >= kPatience);
   if (request.longest_stall >= kPatience || request.timeout < kPatience) return;
+  // An attempt at the placement driver takes as long for every client.
+  const bool only_asks_driver = request.needs.regions.size() == 1 && request.needs.regions.contains(kPdRegion);
   ended_[request.needs].push_back({.deadline = request.began + request.timeout - kLastLook,
                                    .counted = std::max({request.began, request.counted, request.waited}),
                                    .stall = request.stall,
-                                   .attempt_timeout = request.attempt_timeout});
+                                   .attempt_timeout = only_asks_driver ? kLastAttempt : request.attempt_timeout});
 }
 
 void RequestInvariant::FollowEnded(Duration now) {
