@@ -24,12 +24,13 @@ bool IsRefusal(const Response& response) {
   return response.has_region_error();
 }
 
-/// Calls `judge` with every response that is no refusal.
+/// Calls `judge` with every response of this type that is no refusal. A raw write borrows the request of a prewrite,
+/// and is answered with another type.
 template <class Response, class Judge>
 AnswerJudge OnSuccess(Judge judge) {
   return [judge = std::move(judge)](const google::protobuf::Message& message) {
-    const auto& response = dynamic_cast<const Response&>(message);
-    if (!IsRefusal(response)) judge(response);
+    const auto* const response = dynamic_cast<const Response*>(&message);
+    if (response != nullptr && !IsRefusal(*response)) judge(*response);
   };
 }
 

@@ -94,6 +94,10 @@ TEST_CASE_FIXTURE(Promised, "Promises: a prewrite has locked every key, and name
   CHECK(Prewrite({"c", "e"}) == "promise-kept/lock");
   CHECK(Prewrite({"e"}, 0, 14) == "promise-kept/outcome");
 
+  kvrpcpb::PrewriteRequest raw_write;
+  raw_write.add_mutations()->set_key("e");
+  CHECK(Answer(raw_write, kvrpcpb::RawBatchPutResponse()).empty());
+
   End("a", 14);
   CHECK(Prewrite({"a", "e"}, 14).empty());  // A repeat.
   CHECK(Prewrite({"a"}, 0, 14).empty());
