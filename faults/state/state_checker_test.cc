@@ -331,6 +331,7 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: transactions") {
     copy->newest_version = led->newest_version;
     return copy;
   };
+  ledger().newest_reads_.clear();
   leaders.lock_table_.largest_ = Timestamp(1);
   CHECK(With(led, another()) == "state-claimed/largest-read");
   leaders.lock_table_.Raise(Timestamp(kHuge));
