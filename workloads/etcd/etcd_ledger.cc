@@ -7,6 +7,7 @@
 #include <string>
 
 #include "api/etcd_version.h"
+#include "workloads/access/open_streams.h"
 #include "workloads/admin/admin_workload.h"
 
 namespace orrery {
@@ -53,7 +54,8 @@ Status EtcdLedger::NoteKeys(int64_t revision, const Keys& keys) {
     if (key.starts_with(own_prefix_) && !puts_.contains({key, pair.value()})) {
       return {StatusCode::kCorruption, "no put that may have succeeded explains " + EtcdPairText(pair)};
     }
-    if (pair.value().starts_with(kRepeatable)) continue;
+    // The workload `access` puts the same text again and again.
+    if (pair.value().starts_with(kRepeatable) || key.starts_with(kStreamedPrefix)) continue;
     const int64_t first = written_at_.emplace(pair.value(), pair.mod_revision()).first->second;
     ORRERY_RETURN_IF_ERROR(
         Require(first == pair.mod_revision(),
