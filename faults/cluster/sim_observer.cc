@@ -46,7 +46,9 @@ uint64_t SimObserver::Restarts() const {
 Duration SimObserver::RenewedLockTtl(uint64_t start_timestamp) const {
   Duration longest{};
   for (uint32_t i = 0; i < cluster_.shape().clients; ++i) {
-    longest = std::max(longest, cluster_.Client(i).tap().RenewedTtl(start_timestamp));
+    // A test may have replaced the cluster's own client process.
+    const auto* host = dynamic_cast<const ClientHost*>(cluster_.world().NodeOf(SimCluster::ClientNode(i)));
+    if (host != nullptr) longest = std::max(longest, host->tap().RenewedTtl(start_timestamp));
   }
   return longest;
 }
