@@ -64,7 +64,10 @@ void ResolveBehind(TransactionParts& parts, const CommitPlan& plan, std::vector<
   const bool begun =
       parts.behind.TrySpawn({"settle", plan.start.value()}, [&parts, lock, keys = std::move(keys)]() mutable {
         const Deadline patience = Deadline::After(parts.runtime.clock.Now(), kBehindPatience.Get());
-        if (!parts.resolver.ForceResolve(lock, std::move(keys), patience).ok()) return;  // Locks that are left expire.
+        if (!parts.resolver.ForceResolve(lock, std::move(keys), patience).ok()) {
+          ORRERY_PROBE(parts.runtime.probes, "client.txn.locks_left_to_expire");
+          return;
+        }
         ORRERY_PROBE(parts.runtime.probes, "client.txn.unknown_outcome_settled");
       });
   if (!begun) ORRERY_PROBE(parts.runtime.probes, "client.txn.rollback_left_to_others");
@@ -81,7 +84,9 @@ Status RollBack(RegionCaller& regions, Timestamp start, std::vector<Bytes> keys,
     ORRERY_RETURN_IF_ERROR(regions.Ask(route, StoreMethod::kKvBatchRollback, request, response, deadline));
     return response.has_error() ? FailureOf(response.error()).status : Status::Ok();
   };
-  return regions.ForEachRegion(std::move(keys), ask, deadline);
+  Status status = regions.ForEachRegion(std::move(keys), ask, deadline);
+  if (!status.ok()) ORRERY_PROBE(regions.runtime().probes, "client.txn.locks_left_to_expire");
+  return status;
 }
 
 Result<kvrpcpb::CheckSecondaryLocksResponse> SettleKey(RegionCaller& regions, Timestamp start, const Bytes& key,

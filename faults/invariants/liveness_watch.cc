@@ -190,6 +190,10 @@ void LivenessWatch::Look() {
     const NodeId node = SimCluster::ClientNode(i);
     clients[node] = !known ? "every store that it was told of has left" : Busy(node) ? "paused" : "";
   }
+  // Nothing shows when a store waits for a lock on behalf of a Redis client.
+  if (!pinned_.empty() && AreLocksAbandoned()) {
+    for (const auto& [client, connections] : pinned_) clients[client.node] = "its keys may have had abandoned locks";
+  }
   log_.Look(sights, clients);
   LookAtClients();
   const std::string silent = availability_.Look(log_, sights);
@@ -274,6 +278,18 @@ bool LivenessWatch::IsCutOffFromParent(const RegionSights& sights, StoreId store
     return leader.valid() && leader != store && HearingOf(NodeIdOf(store), NodeIdOf(leader)) == Hearing::kNot &&
            !(sights.contains(parent) && sights.at(parent).HasPath(store, leader));
   });
+}
+
+bool LivenessWatch::AreLocksAbandoned() {
+  const uint64_t count = world_.SightingOf("client.txn.locks_left_to_expire").count +
+                         world_.SightingOf("client.txn.rollback_left_to_others").count;
+  const auto is_injection = [](const auto& site) {
+    return site.first.starts_with("timeout.") || site.first.starts_with("error.");
+  };
+  if (std::exchange(abandonments_, count) != count && std::ranges::any_of(world_.BuggifyHits(), is_injection)) {
+    locks_expire_at_ = world_.Now() + TransactionOptions().lock_life;
+  }
+  return world_.Now() < locks_expire_at_;
 }
 
 /// At the one place that refuses writes for space, so that it holds for every protocol.

@@ -80,6 +80,8 @@ class LivenessWatch {
   bool MayAwaitSnapshot();
   JudgedShare JudgedForCatchUp() const;
   bool IsCutOffFromParent(const RegionSights& sights, StoreId store, RegionId child) const;
+  /// Whether an injected error or short timeout has made a transaction leave locks that may not have expired yet.
+  bool AreLocksAbandoned();
   void CheckSpaceRefusals();
   /// Whether the store has yet to get what was committed a while ago, be it all of it: it is a member, and no help.
   bool IsBehind(RegionId region, const ClusterSight& sight, const ClusterSight::Store& store);
@@ -124,6 +126,8 @@ class LivenessWatch {
   /// Broken links that every other running store could relay, and since when.
   std::map<std::pair<NodeId, NodeId>, Duration> bypassable_since_;
   uint64_t boots_ = 0;  ///< Of all stores, at the last look.
+  uint64_t abandonments_ = 0;
+  Duration locks_expire_at_{};
   uint64_t space_refusals_ = 0;
   bool space_was_low_ = false;
   Duration next_look_{};
