@@ -17,7 +17,7 @@ namespace orrery::faults {
 namespace {
 
 /// Some of these starts end before their crash is due, which leaves about half.
-constexpr double kArmedStartShare = 0.6;
+constexpr double kArmedStartShare = 0.7;
 /// The n-th operation of a pair weighs kStartWeight / n within a start, and kRarityWeight / n^2 within the run.
 constexpr uint64_t kStartWeight = 1000;
 constexpr uint64_t kRarityWeight = 6000;

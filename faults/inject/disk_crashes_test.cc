@@ -44,7 +44,7 @@ TEST_CASE("Disk crashes: about half of all starts are interrupted, but only whil
   uint64_t interrupted = 0;
   for (int run = 0; run < 200; ++run) interrupted += CrashesOfCommand(world) > 0 ? 1 : 0;
   CHECK(interrupted >= 80);
-  CHECK(interrupted <= 130);
+  CHECK(interrupted <= 140);
   CHECK(world.FaultCount(sim::WorldFault::kPowerLoss) > 0);
   CHECK(world.FaultCount(sim::WorldFault::kProcessKill) > 0);
   crashes.Stop();
