@@ -6,6 +6,7 @@
 #include <set>
 #include <vector>
 
+#include "api/keys.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/mutex.h"
@@ -23,6 +24,7 @@ namespace {
 constexpr uint64_t kStore = 1;
 constexpr uint64_t kClient = 2;
 constexpr uint64_t kOtherStore = 3;
+constexpr uint64_t kSplitVersion = 2;
 
 /// Answers writes as it was told, in turn; one region holds all keys.
 struct Script {
@@ -34,6 +36,8 @@ struct Script {
   size_t writes = 0;
   size_t scans = 0;
   std::vector<WriteSession> sessions = {};  ///< Of each write.
+  /// The first batch gets an unknown outcome, and the region is split at "m" right after it.
+  std::vector<uint64_t> batch_numbers = {};
 };
 
 errorpb::Error ErrorOf(const Status& status) {
@@ -55,8 +59,26 @@ class ScriptedStore final : public Node {
     server_.Register(KvMethod::kRegions, "regions", [&script](const RpcContext&, ByteView) {
       const StoreId member(script.member);
       const Region region{.id = kFirstRegion, .members = {{.peer = PeerId(1), .life = {.store = member}}}};
-      return RpcReply(
-          Encode(RegionsResponse{.regions = {{.region = region, .leader = member}}, .clock_ms = script.clock_ms}));
+      RegionsResponse response{.regions = {{.region = region, .leader = member}}, .clock_ms = script.clock_ms};
+      if (script.batch_numbers.empty()) return RpcReply(Encode(response));
+      response.regions.front().region.epoch.version = kSplitVersion;
+      response.regions.push_back(response.regions.front());
+      response.regions.front().region.id = RegionId(100);
+      response.regions.front().region.end = response.regions.back().region.begin =
+          RowKey(KeyMode::kRaw, Keyspace(), "m");
+      return RpcReply(Encode(response));
+    });
+    server_.Register(StoreMethod::kRawBatchPut, "batch", [&script](const RpcContext&, ByteView bytes) {
+      kvrpcpb::RawBatchPutRequest request;
+      REQUIRE(request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())));
+      kvrpcpb::RawBatchPutResponse response;
+      if (script.batch_numbers.empty()) {
+        response.mutable_region_error()->mutable_undetermined_result();
+      } else if (request.context().region_epoch().version() != kSplitVersion) {
+        response.mutable_region_error()->mutable_epoch_not_match();
+      }
+      script.batch_numbers.push_back(request.context().write_name().number());
+      return RpcReply(response.SerializeAsString());
     });
     server_.Register(StoreMethod::kRawPut, "write", [this, &runtime, &script](const RpcContext&, ByteView bytes) {
       const MutexLock one_at_a_time(writing_);
@@ -266,6 +288,16 @@ Status CallPatiently(Script& script, const std::function<Status(KvClient&, Deadl
   world.RunFor(seconds(40));
   REQUIRE(outcome.has_value());
   return *outcome;
+}
+
+TEST_CASE("KvClient: a batch that may have taken effect keeps its number in both parts of a split") {
+  Script script;
+  const auto calls = [](KvClient& client, Deadline deadline) {
+    return client.BatchPut({{"a", "1"}, {"z", "1"}}, deadline);
+  };
+  CHECK(CallPatiently(script, calls).ok());
+  REQUIRE(script.batch_numbers.size() >= 3);  // The whole, and each part.
+  for (const uint64_t number : script.batch_numbers) CHECK(number == script.batch_numbers.front());
 }
 
 TEST_CASE("KvClient: a range deletion ends although the store is slower than an attempt") {

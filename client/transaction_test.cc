@@ -50,11 +50,13 @@ struct Client {
 
 class ClientNode final : public Node {
  public:
-  ClientNode(Runtime& runtime, FakeCluster& cluster, std::function<void(const Client&)> body, bool& done)
+  /// `driver`: the store that is asked for timestamps and regions.
+  ClientNode(Runtime& runtime, FakeCluster& cluster, std::function<void(const Client&)> body, bool& done,
+             StoreId driver = kStore)
       : transport_(RpcEnvironment::Of(runtime)),
         rpc_(transport_),
-        pd_(runtime, rpc_, {kStore}),
-        txns_(runtime, rpc_, pd_, ClientOptions{.stores = {kStore}}) {
+        pd_(runtime, rpc_, {driver}),
+        txns_(runtime, rpc_, pd_, ClientOptions{.stores = {driver}}) {
     main_ = runtime.domain.Spawn("test", [this, &runtime, &cluster, &done, body = std::move(body)] {
       body(Client{runtime, txns_, cluster});
       done = true;
@@ -227,6 +229,85 @@ TEST_CASE("Transaction: what a dead client left in the way is rolled back, or co
       CHECK(client.cluster.rows.locks() == 0);
     });
   }
+}
+
+/// Locks `key` behind the client's back, for a transaction whose time is up at once. With `least_commit` it is an
+/// async commit of "a" and "z".
+void PrewriteDirectly(FakeCluster& cluster, uint64_t start, const Bytes& key, uint64_t least_commit = 0) {
+  kvrpcpb::PrewriteRequest request;
+  request.set_start_version(start);
+  request.set_primary_lock("a");
+  request.set_lock_ttl(1);
+  request.set_min_commit_ts(least_commit);
+  request.set_use_async_commit(least_commit != 0);
+  request.add_secondaries("z");
+  kvrpcpb::Mutation& mutation = *request.add_mutations();
+  mutation.set_key(key);
+  mutation.set_value("direct");
+  kvrpcpb::PrewriteResponse response;
+  cluster.rows.Prewrite(request, response);
+  REQUIRE(response.errors().empty());
+}
+
+TEST_CASE("Transaction: a dead client's async commit ends at the greatest timestamp that its keys ask for") {
+  FakeCluster cluster;
+  Run(cluster, [](const Client& client) {
+    const uint64_t start = client.Begin()->start().value();
+    PrewriteDirectly(client.cluster, start, "a", start + 1);
+    PrewriteDirectly(client.cluster, start, "z", start + 100);
+    client.runtime.scheduler.SleepFor(milliseconds(10));
+    CHECK(client.Get("a") == "direct");
+    CHECK(client.cluster.rows.rows().at("a").versions.begin()->first == start + 100);
+  });
+}
+
+TEST_CASE("Transaction: whoever has removed an expired pessimistic lock still sees that transaction's later commit") {
+  FakeCluster cluster;
+  Run(cluster, [](const Client& client) {
+    const uint64_t start = client.Begin()->start().value();
+    kvrpcpb::PessimisticLockRequest lock;
+    lock.set_start_version(start);
+    lock.set_for_update_ts(start);
+    lock.set_primary_lock("m");
+    lock.add_mutations()->set_key("m");
+    kvrpcpb::PessimisticLockResponse locked;
+    client.cluster.rows.PessimisticLock(lock, locked);
+    REQUIRE(client.Put("m", "other").ok());
+
+    // It goes on with another primary, and dies after it has committed that.
+    for (const char* key : {"a", "z"}) PrewriteDirectly(client.cluster, start, key);
+    kvrpcpb::CommitRequest commit;
+    commit.set_start_version(start);
+    commit.set_commit_version(client.Begin()->start().value());
+    commit.add_keys("a");
+    kvrpcpb::CommitResponse committed;
+    client.cluster.rows.Commit(commit, committed);
+    REQUIRE_FALSE(committed.has_error());
+    CHECK(client.Get("z") == "direct");
+  });
+}
+
+TEST_CASE("Transaction: a commit whose answer was lost stays unknown when its later attempts reach no store") {
+  constexpr StoreId kDriver{3};
+  FakeCluster cluster;
+  cluster.rows.falls_back = true;
+  cluster.lost_answers[StoreMethod::kKvCommit] = 1;
+  sim::World world({.choices = {.buggify_active = 0}});
+  for (const StoreId store : {kStore, kDriver}) {
+    world.AddNode(NodeIdOf(store), [&](Runtime& r) { return std::make_unique<FakeStore>(r, cluster); },
+                  {.has_engine = false});
+  }
+  bool done = false;
+  const auto body = [](const Client& client) { CHECK(client.Put("a", "1").code() == StatusCode::kUnknownOutcome); };
+  world.AddNode(NodeId(kClient),
+                [&](Runtime& r) { return std::make_unique<ClientNode>(r, cluster, body, done, kDriver); },
+                {.has_engine = false});
+  world.BootAll();
+  world.RunUntil([&] { return cluster.requests[StoreMethod::kKvCommit] > 0; }, seconds(5));
+  world.Crash(NodeIdOf(kStore), sim::CrashKind::kProcessKill);
+  world.RunFor(seconds(30));
+  CHECK(done);
+  CHECK(cluster.rows.rows().at("a").versions.size() == 1);
 }
 
 TEST_CASE("Transaction: the locks of one dead client cost as much as one lock") {

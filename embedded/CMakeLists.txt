@@ -16,7 +16,7 @@ orrery_test(orrery_embedded_test
   SOURCES layout_test.cc timeline_test.cc
   LIBRARIES orrery_embedded)
 orrery_test(orrery_embedded_sim_test
-  SOURCES backup_sim_test.cc ../storage/testing/sim_harness.cc
+  SOURCES backup_sim_test.cc visibility_test.cc ../storage/testing/sim_harness.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_embedded orrery_storage_testing orrery_sim orrery_object_store)
 orrery_test(orrery_database_test
   SOURCES database_test.cc

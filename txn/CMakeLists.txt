@@ -6,8 +6,9 @@ orrery_library(orrery_txn
     prewrite_command.cc remove_rows.cc resolve_commands.cc wait_graph.cc
   LIBRARIES orrery_kv orrery_region orrery_api)
 orrery_test(orrery_txn_test
-  SOURCES decide/decide_test.cc decide/properties_test.cc mvcc/records_test.cc mvcc/scan_test.cc store_parts_test.cc testing/one_key.cc
-  LIBRARIES orrery_sim_rocks_hooks orrery_txn orrery_storage_testing)
+  SOURCES commands_test.cc decide/decide_test.cc decide/properties_test.cc mvcc/records_test.cc mvcc/scan_test.cc store_parts_test.cc
+    testing/one_key.cc
+  LIBRARIES orrery_sim_rocks_hooks orrery_txn orrery_sim orrery_storage_testing)
 
 orrery_test(orrery_read_caches_test
   SOURCES mvcc/read_caches_test.cc ../storage/testing/sim_harness.cc

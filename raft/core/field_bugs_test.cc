@@ -278,6 +278,22 @@ TEST_CASE("R14: a peer of a higher term that nobody would elect does not keep a 
   CHECK(group.verdict.ToString() == "OK");
 }
 
+TEST_CASE("Raft: a voter protects a silent leader for one election timeout, however often it is asked") {
+  TestGroup group(3);
+  group.Elect(1);
+  group.Beat(1);
+  group.cut = {1};
+  group.Tick(2, 2 * group.options.election_ticks);
+  const std::vector<Message> request = group.Take([](const Message& message) { return Is<VoteRequest>(message); });
+  REQUIRE_FALSE(request.empty());
+  uint32_t ticks = 0;
+  for (group.Deliver(request); TakeAll<VoteResponse>(group).empty(); group.Deliver(request)) {
+    REQUIRE(++ticks <= group.options.election_ticks);
+    group.Tick(3, 1);
+  }
+  CHECK(ticks == group.options.election_ticks);
+}
+
 TEST_CASE("R16: an order to campaign is declined while a committed configuration change is not applied") {
   TestGroup group(3, Plain());
   Bytes change;

@@ -197,6 +197,19 @@ TEST_CASE("Data machine: a split copies memory, clock and garbage points, and bo
   CHECK(loaded.memory().Judge(Id(2, 1, 15 * 60'000)) == WriteMemory::Verdict::kNew);
 }
 
+TEST_CASE("Data machine: closed keys stay closed when a region that never had a fence absorbs them") {
+  Replica source;
+  source.Apply(Entry{EncodeFenceChange({.job = 1, .ranges = {{.begin = "a", .end = "c"}}})});
+  Replica target;
+  WriteBatch batch;
+  target.machine->Absorb(*source.machine, ++target.applied, 2, batch);
+  REQUIRE(target.engine.Apply(batch).ok());
+  target.Restart();
+  REQUIRE(target.machine->fences() != nullptr);
+  CHECK(target.machine->fences()->CheckOpen("b").code() == StatusCode::kBusy);
+  CHECK(target.machine->fences()->CheckOpen("c").ok());
+}
+
 TEST_CASE("Data machine: bytes that are no command, and damaged rows, are corruption") {
   Replica replica;
   WriteBatch batch;

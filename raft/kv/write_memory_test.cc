@@ -66,6 +66,19 @@ TEST_CASE("Write memory: sessions over ten minutes behind the clock are forgotte
   CHECK(memory.clock_ms() == 15 * kMinute + 1);
 }
 
+TEST_CASE("Write memory: after a merge, a session's writes to both regions are known") {
+  WriteMemory source;
+  source.Admit(Id(0, 1), false);
+  source.Admit(Id(0, 3), true);
+  WriteMemory target;
+  target.Admit(Id(0, 2), false);
+  target.Absorb(source);
+  CHECK(target.Judge(Id(0, 1)) == Verdict::kTookEffect);
+  CHECK(target.Judge(Id(0, 2)) == Verdict::kTookEffect);
+  CHECK(target.Judge(Id(0, 3)) == Verdict::kComparisonFailed);
+  CHECK(target.Judge(Id(0, 4)) == Verdict::kNew);
+}
+
 TEST_CASE("Write memory: what was taken back may take effect") {
   WriteMemory memory;
   memory.Admit(Id(0, 3), false);

@@ -36,6 +36,7 @@ struct Story {
   uint64_t duplicated = 0;  ///< It comes twice; 0: none.
   Duration refuses_for{};   ///< The receiver refuses snapshots for so long. The sender tries again every 100 ms.
   uint64_t forgotten = 0;   ///< The receiver forgets the first attempt when this chunk comes; 0: never.
+  Duration deaf_for{};      ///< Nothing reaches the receiver for so long.
   uint64_t begun = 0;
   std::optional<bool> delivered;
   uint64_t chunks_heard = 0;  ///< By the receiving node, also those that its inbox drops.
@@ -161,6 +162,7 @@ class ReceivingNode final : public Node, public Receiver, public SnapshotReceive
   void RequestStop() override {}
 
   void OnMessage(Endpoint, Bytes message) override {
+    if (runtime_.clock.Now() - started_ < story_.deaf_for) return;
     ++story_.chunks_heard;
     const uint64_t chunk = DecodeSnapshotMessage(message).value().sequence;
     if (chunk == story_.lost && std::exchange(story_.lost, 0) != 0) return;
@@ -244,6 +246,13 @@ TEST_CASE("snapshot stream: a receiver that refuses for seconds is asked less an
 TEST_CASE("snapshot stream: the sender of a snapshot that the receiver gives up is told at once") {
   Story story{.forgotten = 20};
   CHECK(Send(story) < seconds(1));
+  CHECK(story.begun == 2);
+}
+
+TEST_CASE("snapshot stream: an attempt that nobody answers is reported as failed, so that another one begins") {
+  Story story{.deaf_for = milliseconds(1500)};
+  story.options.snapshot_patience = seconds(1);
+  Send(story);
   CHECK(story.begun == 2);
 }
 

@@ -3,7 +3,7 @@ orrery_library(orrery_rpc
   LIBRARIES orrery_fiber orrery_runtime
   PACKAGED)
 orrery_test(orrery_rpc_test
-  SOURCES rpc_frame_test.cc rpc_test.cc
+  SOURCES rpc_frame_test.cc rpc_test.cc send_windows_test.cc
   LIBRARIES orrery_rpc)
 
 orrery_fuzz_target(orrery_rpc_frame_fuzz SOURCE fuzz/rpc_frame_fuzz.cc LIBRARIES orrery_rpc)

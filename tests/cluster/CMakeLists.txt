@@ -32,6 +32,9 @@ orrery_test(orrery_pd_cluster_test
   SOURCES tikv/etcd_cluster_test.cc tikv/pd_deposed_leader_test.cc tikv/pd_methods_test.cc tikv/raw_families_test.cc
     tikv/version_gate_test.cc
   LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_cluster_fixture)
+orrery_test(orrery_interleavings_test
+  SOURCES interleavings_test.cc
+  LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_cluster_fixture orrery_grpc_test_client)
 orrery_test(orrery_redis_allocations_test
   SOURCES redis_allocations_test.cc write_budgets_test.cc
   LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_cluster_fixture)

@@ -20,6 +20,7 @@ import time
 
 from common import (BUILD, CPUS, EXIT_CODES, ROOT, Failure, Worktree, capture, choose, commit, must, run_main, say, section,
                     scenario_names, simulate, table, write_result)
+from replay.regressions import complaint_of_test
 from rotation import rotated
 
 FOLDER = ROOT / "faults" / "mutants"
@@ -75,12 +76,22 @@ def load_mutants(only, folder=FOLDER):
 
 def page_complaints(mutants, page):
     """What docs/internals/mutants.md says differently from the patches."""
-    survivors = {mutant.name for mutant in mutants if mutant.survives}
-    total = f"**{len(mutants)} planted bugs, of which {len(survivors)} are known survivors.**"
-    complaints = [] if total in page else [f"docs/internals/mutants.md must say: {total}"]
-    listed = set(re.findall(r"`(\d+-[\w-]+)`", page.partition("\n## Known survivors\n")[2].partition("\n## ")[0]))
-    return (complaints + [f"docs/internals/mutants.md must list the survivor `{name}`" for name in sorted(survivors - listed)]
-            + [f"docs/internals/mutants.md lists `{name}`, whose header has no Survives line" for name in sorted(listed - survivors)])
+    survivors = sum(1 for mutant in mutants if mutant.survives)
+    total = f"**{len(mutants)} planted bugs, of which {survivors} are known survivors.**"
+    return [] if total in page else [f"docs/internals/mutants.md must say: {total}"]
+
+
+def complaints_of_tests(mutants):
+    """Each known survivor must name a directed test, and each test that is named must exist."""
+    complaints = []
+    for mutant in mutants:
+        if "Test" in mutant.fields:
+            complaint = complaint_of_test(mutant.fields["Test"])
+        else:
+            complaint = mutant.survives and "a known survivor needs a Test line that names a test which fails with the patch"
+        if complaint:
+            complaints.append(f"{mutant.name}: {complaint}")
+    return complaints
 
 
 def check(mutants):
@@ -358,7 +369,8 @@ def report(mutants, results, arguments):
 def main():
     parser = argparse.ArgumentParser(prog="ci/mutants", description=__doc__,
                                      formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("--check", action="store_true", help="only check that every patch applies and that docs/internals/mutants.md is true")
+    parser.add_argument("--check", action="store_true",
+                        help="only check that every patch applies, every survivor has a test, and docs/internals/mutants.md is true")
     parser.add_argument("--only", default="", help="mutants whose names contain one of these words, comma-separated")
     parser.add_argument("--dir", type=pathlib.Path, default=FOLDER, help="a folder of patches (default faults/mutants)")
     parser.add_argument("--jobs", type=int, default=CPUS, help="runs at a time (default: one for each CPU)")
@@ -380,7 +392,10 @@ def main():
     mutants = load_mutants(arguments.only, arguments.dir)
     check(mutants)
     if arguments.check:
-        if arguments.dir == FOLDER and (complaints := page_complaints(load_mutants(""), PAGE.read_text())):
+        complaints = complaints_of_tests(mutants)
+        if arguments.dir == FOLDER:
+            complaints += page_complaints(load_mutants(""), PAGE.read_text())
+        if complaints:
             raise Failure("\n  ".join(complaints))
         return 0
 

@@ -129,11 +129,21 @@ class Headers(Patches):
         for order in orders:
             self.assertCountEqual(order, self.all)
 
-    def test_the_page_must_have_the_total_and_the_survivors(self):
-        page = "# M\n\n**3 planted bugs, of which 1 are known survivors.** More.\n\n## Known survivors\n`01-known`\n"
+    def test_the_page_must_have_the_totals(self):
+        page = "# M\n\n**3 planted bugs, of which 1 are known survivors.** More.\n"
         self.assertEqual(mutants.page_complaints(self.all, page), [])
         self.assertIn("must say: **2 planted", mutants.page_complaints(self.all[:2], page)[0])
-        self.assertEqual(len(mutants.page_complaints(self.all, page.replace("01-known", "02-plain"))), 2)
+        self.assertIn("of which 0", mutants.page_complaints([self.plain] * 3, page)[0])
+
+    def test_a_known_survivor_must_name_a_test_that_exists(self):
+        def complaints(test):
+            return mutants.complaints_of_tests([self.mutant("04-tested", f"Survives: not reached\nTest: {test}\n")])
+
+        (complaint,) = mutants.complaints_of_tests(self.all)
+        self.assertIn("01-known: a known survivor needs a Test line", complaint)
+        self.assertEqual(complaints('raft/region/merge_test.cc "merge: stored formats"'), [])
+        self.assertIn("has no test case", complaints('raft/region/merge_test.cc "merge: renamed"')[0])
+        self.assertIn("does not exist", complaints('raft/region/moved_test.cc "merge: stored formats"')[0])
 
     def test_the_project_s_page_is_true(self):
         self.assertEqual(mutants.page_complaints(mutants.load_mutants(""), mutants.PAGE.read_text()), [])

@@ -244,5 +244,15 @@ TEST_CASE("Redis server commands: INFO counts keys, hits and calls, and SLOWLOG 
   CHECK(entry.parts.at(3).ToString() == "[GET " + Bytes(128, 'k') + "... (2 more bytes)]");
 }
 
+TEST_CASE("Redis cursors: one is found at the store that made it, although the store with its copy has restarted") {
+  Servers servers;
+  CHECK(servers.Text(40, {"MSET", "a", "1", "b", "2", "c", "3"}) == "OK");
+  const Bytes cursor = servers.Ask(40, {"SCAN", "0", "COUNT", "1"}).parts.at(0).text;
+  REQUIRE(cursor != "0");
+  servers.world.Restart(NodeId(2), sim::CrashKind::kProcessKill);
+  servers.world.RunFor(seconds(5));
+  CHECK(servers.Text(30, {"SCAN", cursor}) == "[0 [b c]]");
+}
+
 }  // namespace
 }  // namespace orrery::testing
