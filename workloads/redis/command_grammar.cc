@@ -279,6 +279,7 @@ RedisCommands CommandGrammar::DrawResizing() {
   constexpr uint64_t kRepeatedCommandsMax = 9;
   constexpr std::string_view kRepeats = " ...";
   resized_by_ = random_.Chance(0.02) ? kIndexedCount : kCounts[random_.Below(std::size(kCounts))];
+  if (focus_ == keys_.back()) resized_by_ = kCounts[0];  // Each of its rows is as long as the key.
   std::string pattern(PickForType(patterns::Resizings(), focus_type_, random_));
   if (pattern.empty()) return {};
   if (!pattern.ends_with(kRepeats)) {

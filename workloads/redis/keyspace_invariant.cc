@@ -67,7 +67,8 @@ std::optional<std::vector<RedisReference>> KeyspaceInvariant::StatesAfterReplies
       std::set<uint64_t> times = before.ExpiriesIn(from_ms, until_ms, one.commands.front());
       times.insert(from_ms);
       for (const uint64_t time : times) {
-        RedisReference& after = states.emplace_back(before, time).first;
+        const bool is_last = time == *times.rbegin();
+        RedisReference& after = states.emplace_back(is_last ? std::move(before) : RedisReference(before), time).first;
         const std::string mismatch = CheckAsUser(after, one, {(*pending_->replies)[i]}, time);
         if (!mismatch.empty()) mismatches += (mismatches.empty() ? "" : "; ") + mismatch;
         const auto covers = [&](const auto& other) {

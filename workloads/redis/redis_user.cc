@@ -4,6 +4,7 @@
 
 #include "server/redis/data/layout.h"
 #include "workloads/redis/command_grammar.h"
+#include "workloads/redis/row_check.h"
 #include "workloads/requests/grant_model.h"
 
 namespace orrery {
@@ -39,22 +40,21 @@ bool GrantsCover(const RedisReference& reference, const RedisUser& user, uint32_
 /// The rows of the keys on which the user lacks `permission`.
 std::map<Bytes, Bytes> RowsWithout(accesspb::Permission permission, const RedisUser& user,
                                    const RedisReference& state) {
-  std::map<Bytes, Bytes> rows = state.rows();
-  std::erase_if(rows, [&](const auto& row) {
-    const RedisPlaceParts parts = *ParseRedisPlace(row.first);
-    return user.May(permission, parts.database, parts.key);
+  std::map<Bytes, Bytes> rows;
+  ForEachRedisKey(state.rows(), [&](const Bytes& place, const RedisPlaceParts& parts) {
+    if (user.May(permission, parts.database, parts.key)) return;
+    rows.insert(state.rows().lower_bound(place), state.rows().lower_bound(BehindRedisKey(place)));
   });
   return rows;
 }
 
 RedisReference WithoutUnreadableKeys(const RedisUser& user, RedisReference state, uint64_t now_ms) {
   RedisRequest deletions;
-  for (const auto& [place, value] : RowsWithout(accesspb::READ, user, state)) {
-    const RedisPlaceParts parts = *ParseRedisPlace(place);
-    if (!parts.rest.empty()) continue;
+  ForEachRedisKey(state.rows(), [&](const Bytes& /*place*/, const RedisPlaceParts& parts) {
+    if (user.May(accesspb::READ, parts.database, parts.key)) return;
     deletions.commands.push_back({"SELECT", std::to_string(parts.database)});
     deletions.commands.push_back({"DEL", parts.key});
-  }
+  });
   state.Run(deletions, now_ms);
   return state;
 }

@@ -159,6 +159,24 @@ class RedisReference::Execution {
     return "";
   }
 
+  /// Removes the rows that belong to no current key, as the sweeper does. They would make every later check slower.
+  void Sweep(const std::map<Bytes, Bytes>& rows) {
+    std::vector<Bytes> dead;
+    ForEachRedisKey(rows, [&](const Bytes& place, const RedisPlaceParts& /*parts*/) {
+      const auto stored = rows.find(place);
+      const RedisRecord record = stored == rows.end() ? RedisRecord() : DecodeRedisRecord(stored->second).value();
+      const Bytes incarnation = NumberBytes(record.incarnation);
+      for (auto row = rows.upper_bound(place), end = rows.lower_bound(BehindRedisKey(place)); row != end; ++row) {
+        if (record.has_rows() && ByteView(row->first).substr(place.size() + 1).starts_with(incarnation)) continue;
+        dead.push_back(row->first);
+      }
+    });
+    if (dead.empty()) return;
+    Status erased = transaction_.Start().status();
+    for (size_t i = 0; i < dead.size() && erased.ok(); ++i) erased = transaction_.EraseRow(dead[i]);
+    ORRERY_ASSERT_THAT(erased.ok(), erased.ToString());
+  }
+
   void Commit() {
     const Status committed = transaction_.Commit();
     ORRERY_ASSERT_THAT(committed.ok(), committed.ToString());
@@ -191,6 +209,7 @@ std::vector<RedisAnswer> RedisReference::Run(const RedisRequest& request, uint64
     execution.SetEarly(replies.size() < request.early);
     replies.push_back(execution.Run(words));
   }
+  if (Writes(request.commands)) execution.Sweep(rows());
   execution.Commit();
   return replies;
 }
@@ -205,8 +224,10 @@ std::string RedisReference::Check(const RedisRequest& request, const std::vector
     return DescribeRedisWords(request.commands[i]) + " returned '" + Printable(replies[i].ToString()) + "' at " +
            std::to_string(now_ms) + " ms, expected " + Printable(expected);
   }
+  const bool writes = Writes(request.commands);
+  if (writes) execution.Sweep(rows());
   execution.Commit();
-  const std::string inconsistent = Writes(request.commands) ? CheckRedisRows(storage_.rows()) : "";
+  const std::string inconsistent = writes ? CheckRedisRows(storage_.rows()) : "";
   if (inconsistent.empty()) return "";
   std::string commands;
   for (const RedisWords& words : request.commands) commands += " [" + DescribeRedisWords(words) + "]";
@@ -250,21 +271,19 @@ Bytes RedisReference::TypeOf(const Bytes& key, uint64_t now_ms) {
 std::set<uint64_t> RedisReference::ExpiriesIn(uint64_t after_ms, uint64_t until_ms, const RedisWords& words) const {
   const bool notices_all = words.empty() || words[0] == "KEYS" || words[0].starts_with("SORT");
   std::set<uint64_t> times;
-  bool is_in_hash = false;
-  for (const auto& [key, value] : storage_.rows()) {
-    const RedisPlaceParts parts = *ParseRedisPlace(key);
-    if (!notices_all && std::ranges::count(words, parts.key) == 0) continue;
-    const ByteView rest = parts.rest;
-    uint64_t expires_ms = 0;
-    if (rest.empty()) {
-      const RedisRecord record = DecodeRedisRecord(value).value();
-      is_in_hash = record.type == RedisType::kHash;
-      expires_ms = record.expires_ms;
-    } else if (is_in_hash && rest.front() == kRedisScore) {
-      expires_ms = NumberOf(rest.substr(1 + sizeof(uint64_t)));
-    }
+  const auto note = [&](uint64_t expires_ms) {
     if (after_ms < expires_ms && expires_ms <= until_ms) times.insert(expires_ms);
-  }
+  };
+  ForEachRedisKey(rows(), [&](const Bytes& place, const RedisPlaceParts& parts) {
+    if (!notices_all && std::ranges::count(words, parts.key) == 0) return;
+    const RedisRecord record = DecodeRedisRecord(rows().at(place)).value();
+    note(record.expires_ms);
+    if (record.type != RedisType::kHash) return;
+    const Bytes by_time = RedisRows(place, record.incarnation, kRedisScore);
+    for (auto row = rows().lower_bound(by_time); row != rows().end() && row->first.starts_with(by_time); ++row) {
+      note(NumberOf(ByteView(row->first).substr(by_time.size())));
+    }
+  });
   return times;
 }
 

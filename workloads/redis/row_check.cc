@@ -205,14 +205,29 @@ Status CheckKeyRows(const RowMap& rows, const Bytes& place, ByteView value) {
 
 }  // namespace
 
-std::string CheckRedisRows(const std::map<Bytes, Bytes>& rows) {
-  for (const auto& [place, value] : rows) {
-    const std::optional<RedisPlaceParts> parts = ParseRedisPlace(place);
-    if (!parts || !parts->rest.empty()) continue;
-    const Status checked = CheckKeyRows(rows, place, value);
-    if (!checked.ok()) return "key '" + Printable(parts->key) + "': " + std::string(checked.message());
+void ForEachRedisKey(const std::map<Bytes, Bytes>& rows,
+                     FunctionRef<void(const Bytes&, const RedisPlaceParts&)> visit) {
+  for (auto row = rows.begin(); row != rows.end();) {
+    std::optional<RedisPlaceParts> parts = ParseRedisPlace(row->first);
+    if (!parts) {
+      ++row;
+      continue;
+    }
+    const Bytes place = row->first.substr(0, row->first.size() - std::exchange(parts->rest, {}).size());
+    visit(place, *parts);
+    row = rows.lower_bound(std::max(BehindRedisKey(place), row->first + '\0'));
   }
-  return "";
+}
+
+std::string CheckRedisRows(const std::map<Bytes, Bytes>& rows) {
+  std::string difference;
+  ForEachRedisKey(rows, [&](const Bytes& place, const RedisPlaceParts& parts) {
+    const auto record = rows.find(place);
+    if (record == rows.end() || !difference.empty()) return;
+    const Status checked = CheckKeyRows(rows, place, record->second);
+    if (!checked.ok()) difference = "key '" + Printable(parts.key) + "': " + std::string(checked.message());
+  });
+  return difference;
 }
 
 }  // namespace orrery
