@@ -107,8 +107,9 @@ class SabotagedCluster {
     constexpr uint32_t kDrawsMax = 1000;
     const Random random = client.random.Split(client.steps);
     if (run_.kinds.empty()) return workload_->Draw(client.index, random);
-    for (uint32_t other = 0; other < kDrawsMax; ++other) {
-      const Operation operation = workload_->Draw(other, random.Split(other));
+    for (uint32_t draw = 0; draw < 2 * kDrawsMax; ++draw) {
+      // Some kinds are only for client 0.
+      const Operation operation = workload_->Draw(draw < kDrawsMax ? draw : 0, random.Split(draw));
       if (std::ranges::count(run_.kinds, operation.kind) > 0) return operation;
     }
     ORRERY_UNREACHABLE(run_.workload + " draws no operation of these kinds");
