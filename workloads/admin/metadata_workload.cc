@@ -13,6 +13,7 @@
 #include "client/transaction.h"
 #include "runtime/base/probe.h"
 #include "runtime/runtime.h"
+#include "workloads/access/open_streams.h"
 #include "workloads/admin/pd_gateway.h"
 #include "workloads/admin/topology_checks.h"
 
@@ -81,7 +82,8 @@ Status MetadataWorkload::OnKeyspace(const std::string& name, uint32_t id) {
     return Status(StatusCode::kCorruption,
                   fmt::format("keyspace {} has id {}, but {} had id {}", name, id, known_name, known_id));
   }
-  if (!name.starts_with(kScratchPrefix)) keyspaces_.emplace(name, id);
+  // The workload `access` deletes its keyspace, too, and creates it again.
+  if (!name.starts_with(kScratchPrefix) && name != kStreamedKeyspace) keyspaces_.emplace(name, id);
   return Status::Ok();
 }
 
