@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "api/access_denied.h"
 #include "client/kv_client.h"
 #include "client/transaction.h"
 #include "runtime/base/probe.h"
@@ -136,7 +135,8 @@ Result<StoreAnswer> RegionChannel::AskLeader(const ModelledMethod& method, Messa
   delivery.had_unknown_attempt |= outcome.maybe_applied;
   // It may have waited for a lock of its own episode.
   if (outcome.status.ok() && PatienceFor(request) != Duration(0)) client_.idle_until = client_.runtime.clock.Now();
-  if (IsAccessDenied(outcome.status)) {
+  // Access control rejects a request before its method runs, also one whose keys name no keyspace.
+  if (outcome.status.code() == StatusCode::kInvalidArgument) {
     return StoreAnswer{.response = NewMessage(method.response), .rejection = std::string(outcome.status.message())};
   }
   if (outcome.status.code() == StatusCode::kUnknownOutcome) return DeadlinePassed(outcome.status);
