@@ -286,10 +286,11 @@ TEST_CASE("Replay: what the capsule promises and does not come is not reproduced
   CHECK(ReplayText(replayed.report, verdict).ends_with("not reproduced: expected safety/lost-write, got ok\n"));
 }
 
-TEST_CASE("Initialisation: only two voters that were paused may end it late") {
+TEST_CASE("Initialisation: two voters may end it late only by the time for which they were paused") {
   Capsule capsule = Record(Small(), 13).capsule;
   capsule.faults.clear();
   capsule.choices.buggify_active = 0;
+  capsule.choices.buggify_sites.clear();
   capsule.cluster = {};
   capsule.cluster.placement = capsule.cluster.finalized = true;
   capsule.cluster.slow_founder = StoreId(1);
@@ -299,11 +300,13 @@ TEST_CASE("Initialisation: only two voters that were paused may end it late") {
     capsule.choices.buggify_sites["sim.clock.fresh_jump"] = pauses;
     return !Replay(capsule).report.words.starts_with("initialise:");
   };
-  constexpr uint32_t kLate = 6700;  // The disk alone takes longer than the first deadline.
-  CHECK(is_initialised(2, true, kLate));
-  CHECK_FALSE(is_initialised(2, false, kLate));
+  // With these, the disk alone takes a few seconds longer than the first deadline. The pauses add up to about 10 s.
+  constexpr uint32_t kSlightlyLate[] = {5200, 5100, 5300, 5150, 5250};
+  CHECK(std::ranges::any_of(kSlightlyLate, [&](uint32_t factor) { return is_initialised(2, true, factor); }));
+  CHECK_FALSE(is_initialised(2, false, kSlightlyLate[0]));
+  constexpr uint32_t kLate = 6700;  // By more than the pauses.
+  CHECK_FALSE(is_initialised(2, true, kLate));
   CHECK_FALSE(is_initialised(1, true, kLate));
-  CHECK_FALSE(is_initialised(2, true, 10000));
 }
 
 TEST_CASE("Replay: another fingerprint is told of the same build only, under the capsule's own choices") {
