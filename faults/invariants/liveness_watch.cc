@@ -286,7 +286,7 @@ bool LivenessWatch::AreLocksAbandoned() {
   const auto is_injection = [](const auto& site) {
     return site.first.starts_with("timeout.") || site.first.starts_with("error.");
   };
-  if (std::exchange(abandonments_, count) != count && std::ranges::any_of(world_.BuggifyHits(), is_injection)) {
+  if (std::exchange(abandonments_, count) != count && std::ranges::any_of(world_.ProbeHits(), is_injection)) {
     locks_expire_at_ = world_.Now() + TransactionOptions().lock_life;
   }
   return world_.Now() < locks_expire_at_;
