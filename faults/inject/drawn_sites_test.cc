@@ -2,6 +2,7 @@
 
 #include <map>
 #include <set>
+#include <string>
 
 #include "faults/inject/failing_calls.h"
 #include "faults/inject/short_timeouts.h"
@@ -32,7 +33,10 @@ TEST_CASE("ShortTimeouts: only a named site is short, and it returns to its usua
       values.insert(value);
       short_looks += value < seconds(5) ? 1 : 0;
       CHECK(kUnnamedTimeout.Get() == seconds(5));
-      world.RunFor(milliseconds(100));
+      // Time moves only from event to event.
+      bool is_due = false;
+      world.Schedule(world.Now() + milliseconds(100), "look" + std::to_string(look), [&is_due] { is_due = true; });
+      REQUIRE(world.RunUntil([&is_due] { return is_due; }, seconds(1)) == sim::RunOutcome::kConditionMet);
     }
     CHECK(short_looks == 18);
     CHECK(world.SightingOf("timeout.named").count == short_looks);

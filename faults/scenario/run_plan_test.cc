@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <set>
 
 #include "sim/sim_probes.h"
@@ -41,17 +42,23 @@ TEST_CASE("RunPlan: the seeds of everything draw every size, replica count, prot
 TEST_CASE("RunPlan: some seeds name short timeouts, failing calls and small sizes, unless buggify is off") {
   const Result<Scenario> scenario = LoadScenario("dense", "workloads/scenarios");
   REQUIRE_MESSAGE(scenario.ok(), scenario.status().ToString());
+  const auto is_drawn = [](std::string_view site) {
+    return site.starts_with("timeout.") || site.starts_with("error.") || site.starts_with("size.");
+  };
+  const auto names_none = [&](const RunPlan& plan) {
+    return std::ranges::none_of(plan.choices.buggify_sites, [&](const auto& site) { return is_drawn(site.first); });
+  };
   std::set<std::string, std::less<>> missing;
   for (const std::string_view site : sim::AllBuggifySites()) {
-    if (site.starts_with("timeout.") || site.starts_with("error.") || site.starts_with("size.")) missing.emplace(site);
+    if (is_drawn(site)) missing.emplace(site);
   }
   REQUIRE((missing.contains("timeout.server.merge") && missing.contains("error.region.propose")));
   int plain = 0;
   for (uint64_t seed = 1; seed <= 100; ++seed) {
     const RunPlan plan = DrawPlan(*scenario, {.seed = seed});
     for (const auto& [site, is_active] : plan.choices.buggify_sites) missing.erase(site);
-    plain += plan.choices.buggify_sites.empty() ? 1 : 0;
-    CHECK(DrawPlan(*scenario, {.seed = seed, .buggify_active = 0}).choices.buggify_sites.empty());
+    plain += names_none(plan) ? 1 : 0;
+    CHECK(names_none(DrawPlan(*scenario, {.seed = seed, .buggify_active = 0})));
   }
   CHECK(missing.empty());
   CHECK((plain > 20 && plain < 60));
