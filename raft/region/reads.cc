@@ -35,12 +35,12 @@ void Reads::OnHeartbeatLeaves(uint64_t round) {
   sent_rounds_.push_back(SentRound{.round = round, .at = runtime_.clock.FreshNow()});
 }
 
-/// For election_ticks of their clocks after the round was sent its members elect nobody else. Their first tick may come
-/// at once, and their clocks may run faster than ours.
+/// For election_ticks of their clocks after the round was sent its members elect nobody else. Their first two ticks may
+/// come at once, if one was paused after it had read its clock, and their clocks may run faster than ours.
 void Reads::OnQuorumRound(uint64_t round, const raft::Raft& raft) {
   while (!sent_rounds_.empty() && sent_rounds_.front().round < round) sent_rounds_.pop_front();
   if (sent_rounds_.empty() || sent_rounds_.front().round != round) return;
-  const int64_t ticks = static_cast<int64_t>(options_.raft.election_ticks) - 1;
+  const int64_t ticks = static_cast<int64_t>(options_.raft.election_ticks) - 2;
   const int64_t percent = 100 - static_cast<int64_t>(options_.clock_drift_percent);
   const Instant until = sent_rounds_.front().at + Duration(options_.tick.count() * ticks / 100 * percent);
   lease_until_ = std::max(lease_until_, until);
