@@ -6,4 +6,4 @@ orrery_library(orrery_recovery
   LIBRARIES orrery_known_cluster orrery_pd orrery_txn orrery_kv orrery_region orrery_storage)
 orrery_test(orrery_recovery_test
   SOURCES make_plan_test.cc
-  LIBRARIES orrery_recovery)
+  LIBRARIES orrery_recovery orrery_encryption)
