@@ -40,7 +40,7 @@ orrery_library(orrery_faults
     recovery/write_ledger.cc
     run/client_setup.cc run/determinism.cc
     run/recording.cc run/replay_verdict.cc run/signature.cc run/simulation.cc run/simulation_report.cc
-    run/cost_meter.cc run/rest_check.cc cluster/sim_observer.cc scenario/run_plan.cc
+    run/cost_meter.cc run/final_drain.cc run/rest_check.cc cluster/sim_observer.cc scenario/run_plan.cc
   LIBRARIES orrery_tikv_network orrery_capsule orrery_oracles orrery_process orrery_recovery orrery_server orrery_sim orrery_tracer
     nlohmann_json::nlohmann_json)
 orrery_test(orrery_faults_test

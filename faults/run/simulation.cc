@@ -30,6 +30,7 @@
 #include "faults/run/clock_watch.h"
 #include "faults/run/cost_meter.h"
 #include "faults/run/failure.h"
+#include "faults/run/final_drain.h"
 #include "faults/run/operation_text.h"
 #include "faults/run/pause_watch.h"
 #include "faults/run/recording.h"
@@ -61,9 +62,6 @@ constexpr Duration kStandstillPatience = seconds(5);
 /// Once nothing fails any more, a store that lags needs a snapshot, and another if the first was given up or its log
 /// cut meanwhile; whoever needs this many never comes to follow by the log.
 constexpr uint64_t kSnapshotsMax = 20;
-/// How many runs drain a store in the end, and how long placement may take for that.
-constexpr double kDrainShare = 0.4;
-constexpr Duration kPlacementPatience = seconds(600);
 /// Whoever is sent no snapshot for so long follows by the log.
 constexpr Duration kCalm = seconds(1);
 
@@ -356,44 +354,14 @@ class Simulation {
     return Progressed(world_.RunUntil([&] { return writer_.idle(); }, kDrainLimit), "keep up", "a write does not end");
   }
 
-  /// Where a store more than a region needs is there, some runs drain one: it ends empty. In any case regions come to
-  /// cover all keys, each held by as many members as it shall have and by nobody else.
   bool Drain() {
     if (!plan_.shape.placement) return true;
-    Random draw = random_.Split("drain");
-    StoreId drained;
-    if (plan_.shape.spares > 0 && draw.Chance(kDrainShare)) {
-      drained = cluster_.stores()[draw.Below(cluster_.stores().size())];
-      if (!cluster_.MayLeave(drained)) drained = StoreId();
-    }
-    if (drained.valid()) {
-      executor_.regions().DrainForGood(drained);
-      // Somebody restarts it meanwhile, as people do with what they want to replace.
-      const Duration soon(draw.Between(Duration(seconds(1)).count(), Duration(seconds(15)).count()));
-      world_.Schedule(world_.Now() + soon, "maintenance", [this, drained] {
-        outcomes_.OnGracefulStop();
-        world_.RequestStop(NodeIdOf(drained));
-      });
-    }
-    const RegionLaws& laws = cluster_.oracle().region_laws();
-    const auto emptied = [&] { return !drained.valid() || laws.ReplicasOn(drained) == 0; };
-    const auto done = [&] { return emptied() && cluster_.Misplaced().empty() && laws.Gap().empty(); };
-    // A late copy of a request may have left a store draining that the regions need.
-    if (!drained.valid() && !done()) executor_.regions().DrainForGood(StoreId());
-    const RunOutcome outcome = world_.RunUntil([&] { return Broken() || done(); }, kPlacementPatience);
+    const FinalDrain drain(cluster_, executor_.regions(), plan_.shape.spares > 0, random_.Split("drain"),
+                           [this] { outcomes_.OnGracefulStop(); });
+    const RunOutcome outcome = world_.RunUntil([&] { return Broken() || drain.IsDone(); }, FinalDrain::kPatience);
     if (Broken()) return false;
     if (outcome != RunOutcome::kTimeLimit) return Progressed(outcome, "drain", "regions do not settle");
-    const auto fail = [&](std::string symptom, const std::string& words) {
-      Fail({ExitCode::kLiveness, "regions-unsettled", std::move(symptom),
-            fmt::format("{} s after the last write: {}\n{}", kPlacementPatience / seconds(1), words,
-                        world_.Describe())});
-    };
-    if (!laws.Gap().empty()) fail("map", laws.Gap());
-    if (!emptied()) {
-      fail("drained-store", fmt::format("store {}, which was to be drained, holds {} replicas", drained.value(),
-                                        laws.ReplicasOn(drained)));
-    }
-    fail("replicas", cluster_.Misplaced());
+    Fail(drain.Complaint());
     return false;
   }
 
