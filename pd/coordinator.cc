@@ -32,10 +32,12 @@ void Coordinator::Tick(Instant now) {
   operators_.Tick(now);
   Plan plan = MakePlan(view_, operators_.under_way(), std::move(bookmark_));
   bookmark_ = std::move(plan.bookmark);
+  // All are judged on the view for which they were planned. A mistake of the planner must not end every leader of PD in
+  // turn, so it is no assertion: the operator is cancelled before any store hears of it.
+  std::vector<Plan::Cancel> unsafe;
   for (const Operator& what : plan.start) {
-    const std::string_view broken = BrokenRuleOf(what, view_);
-    ORRERY_ASSERT_THAT(broken.empty(),
-                       std::string(broken) + ": region " + ToString(what.region) + ", " + ToString(what.steps));
+    const std::string_view rule = BrokenRuleOf(what, view_);
+    if (!rule.empty()) unsafe.push_back({.region = what.region, .why = std::string(kBreaksRule).append(rule)});
   }
   for (Plan::Cancel& cancel : plan.cancel) {
     const Status cancelled = operators_.Cancel(cancel.region, std::move(cancel.why), now);
@@ -50,6 +52,7 @@ void Coordinator::Tick(Instant now) {
     const Status started = Start(std::move(what), now).status();
     ORRERY_ASSERT_THAT(started.ok(), started.ToString());
   }
+  for (Plan::Cancel& cancel : unsafe) operators_.Cancel(cancel.region, std::move(cancel.why), now).IgnoreError();
 }
 
 }  // namespace orrery

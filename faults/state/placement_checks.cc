@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "faults/state/component_checks.h"
+#include "pd/operator_safety.h"
 #include "pd/pd_machine.h"
 #include "server/node/store_data.h"
 
@@ -78,6 +79,9 @@ void CheckPlacementIndex(const Inspection& at) {
   for (const auto& [id, report] : view.regions().by_id()) rebuilt.Add(report);
   at.rules.About(at.store, kPdRegion);
   at.rules.Derived("placement-weight", view.index().weight(), rebuilt.weight());
+  const auto is_unsafe = [](const Operators::Ended& ended) { return ended.why.starts_with(kBreaksRule); };
+  const auto unsafe = std::ranges::count_if(leader->coordinator()->operators().history(), is_unsafe);
+  at.rules.ClaimedAtMost("unsafe-operators", static_cast<uint64_t>(unsafe), 0);
   const auto is_right = [&](const auto& entry) { return entry.second == rebuilt.Of(entry.first); };
   const auto& stores = view.index().stores();
   at.rules.Derived("placement-index-stores", stores.size(),

@@ -8,6 +8,7 @@
 #include "faults/cluster/sim_cluster.h"
 #include "faults/state/state_rules.h"
 #include "faults/trace/promise_ledger.h"
+#include "pd/operator_safety.h"
 #include "pd/pd_machine.h"
 #include "raft/kv/data_machine.h"
 #include "server/node/store_protocols.h"
@@ -291,6 +292,8 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: the placement driver") {
   RegionIndex& index = leader.coordinator_->view_.index_;
   CHECK(With(index.weight_, 1) == "state-derived/placement-weight");
   CHECK(With(index.stores_.at(kStore).leaders, 99) == "state-derived/placement-index-stores");
+  CHECK(With(leader.coordinator_->operators_.history_, {{.why = std::string(kBreaksRule)}}) ==
+        "state-claimed/unsafe-operators");
 
   CHECK(With(state.gc_safe_point_, Timestamp()) == "state-monotonic/pd-safe-point");
   CHECK(With(state.version_, kFirstClusterVersion) == "state-monotonic/pd-cluster-version");
