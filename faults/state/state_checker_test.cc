@@ -134,6 +134,19 @@ TEST_CASE_FIXTURE(InspectedGroup, "StateChecker: what a leader believes of its f
   CHECK(With(follower(1).raft_->vote_hold_ticks_, 0) == "state-claimed/lease-by-quorum");
 }
 
+TEST_CASE_FIXTURE(InspectedGroup,
+                  "Leases: a new one ends before the vote of a follower that counts two ticks at once") {
+  const Instant before = leader().reads_.lease_until_;
+  Await([&] { return leader().reads_.lease_until_ > before; });
+  // The follower read its clock before a pause, and after it heard the leader and ticked. Its next tick is overdue.
+  const NodeId node = NodeIdOf(StoreId(cluster.oracle().leader().value() % 3 + 1));
+  const std::string signature = After([&] {
+    follower(0).raft_->vote_hold_ticks_ = cluster.shape().options.region.raft.election_ticks - 1;
+    LayersOf(*world.NodeOf(node))->data.store().next_tick_ = world.ClockOf(node).value();
+  });
+  CHECK(signature == "");
+}
+
 TEST_CASE_FIXTURE(InspectedStore, "StateChecker: what answers have promised about timestamps") {
   txn::Leaders& leaders = data().transactional();
   const Timestamp largest = leaders.lock_table_.largest_read();
