@@ -14,7 +14,7 @@ orrery_library(orrery_client_testing
   LIBRARIES orrery_client)
 orrery_test(orrery_client_test
   SOURCES kv_client_test.cc region_cache_test.cc region_error_test.cc request_text_test.cc router_test.cc transaction_test.cc
-    txn/region_caller_test.cc
+    pd_client_test.cc txn/region_caller_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_client_testing orrery_sim)
 
 # Everything that a program gets by linking the client, for link_test.cc to judge.

@@ -44,8 +44,10 @@ Result<Bytes> PdClient::Ask(RpcMethod method, const Bytes& request, Deadline dea
       return std::move(reply.payload);
     }
     maybe_done |= code == StatusCode::kUnknownOutcome;
-    // An earlier attempt may have been allowed.
-    if (maybe_done && IsAccessDenied(reply.status)) return Status(StatusCode::kUnknownOutcome, reply.status.ToString());
+    // An earlier attempt may have been allowed, had room, or reached a member of a newer release.
+    const bool is_refusal =
+        IsAccessDenied(reply.status) || code == StatusCode::kVersionMismatch || code == StatusCode::kNoSpace;
+    if (maybe_done && is_refusal) return Status(StatusCode::kUnknownOutcome, reply.status.ToString());
     if (!IsRetryable(code) && code != StatusCode::kUnknownOutcome) return reply.status;
     if (code != StatusCode::kBusy && !reply.answered) {
       router_.Miss(target);

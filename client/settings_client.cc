@@ -38,8 +38,7 @@ Result<ClusterSettings> ChangeSettings(PdClient& pd, const ClusterSettings& chan
     request.set_revision(answer.revision());
     Result<clusterpb::Settings> next = AskSettings(pd, request, deadline);
     // The change that outdated the last attempt may have been a copy of it whose answer was lost.
-    if (may_be_applied && IsRetryable(next.code()))
-      return Status(StatusCode::kUnknownOutcome, std::string(next.status().message()));
+    if (may_be_applied && !next.ok()) return Status(StatusCode::kUnknownOutcome, std::string(next.status().message()));
     ORRERY_ASSIGN_OR_RETURN(answer, std::move(next));
     if (!answer.outdated()) return SettingsByName(answer);
   }

@@ -5,6 +5,7 @@
 #include "client/settings_client.h"
 #include "runtime/base/probe.h"
 #include "runtime/runtime.h"
+#include "workloads/admin/cluster_observer.h"
 
 namespace orrery {
 namespace {
@@ -38,6 +39,8 @@ Status SettingsWorkload::Change(Step& step) {
   Status changed =
       ChangeSettings(*step.client.pd, {{"leader_moves", value}, {"moves_per_store", value}}, step.deadline).status();
   if (!changed.ok() && changed.code() != StatusCode::kUnknownOutcome) failed_.emplace(sent_.size(), copies);
+  // A member of an older release refuses every further attempt.
+  step.client.cannot_retry = !step.client.observer->configuration().finalized;
   if (!changed.ok()) return changed;
   acknowledged_ = sent_.size();
   ORRERY_PROBE(step.client.runtime.probes, "workload.settings.changed");

@@ -1,0 +1,76 @@
+#include "client/pd_client.h"
+
+#include <doctest/doctest.h>
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "api/cluster_api.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/domain.h"
+#include "runtime/node.h"
+#include "runtime/rpc/rpc_client.h"
+#include "runtime/rpc/rpc_server.h"
+#include "runtime/rpc/rpc_transport.h"
+#include "runtime/runtime.h"
+#include "sim/world.h"
+
+namespace orrery {
+namespace {
+
+/// A member of the placement driver that fails with the given codes, in turn.
+class FailingDriver final : public Node {
+ public:
+  FailingDriver(Runtime& runtime, const std::vector<StatusCode>& codes)
+      : transport_(RpcEnvironment::Of(runtime)), server_(transport_) {
+    server_.Register(ClusterMethod::kSettings, "settings", [this, &codes](const RpcContext&, ByteView) {
+      return RpcReply(Status(codes.at(answered_++), "scripted"));
+    });
+  }
+  void RequestStop() override {}
+
+ private:
+  size_t answered_ = 0;
+  RpcTransport transport_;
+  RpcServer server_;
+};
+
+class DriverCaller final : public Node {
+ public:
+  DriverCaller(Runtime& runtime, std::optional<StatusCode>& outcome)
+      : transport_(RpcEnvironment::Of(runtime)), rpc_(transport_), pd_(runtime, rpc_, {StoreId(1)}) {
+    caller_ = runtime.domain.Spawn("caller", [this, &runtime, &outcome] {
+      outcome = pd_.Ask(ClusterMethod::kSettings, "", Deadline::After(runtime.clock.Now(), seconds(5))).code();
+    });
+  }
+  void RequestStop() override {}
+
+ private:
+  RpcTransport transport_;
+  RpcClient rpc_;
+  PdClient pd_;
+  Task caller_;
+};
+
+StatusCode OutcomeOfDriverAnswers(const std::vector<StatusCode>& codes) {
+  std::optional<StatusCode> outcome;
+  sim::World world({.choices = {.seed = 1}});
+  world.AddNode(NodeId(1), [&](Runtime& runtime) { return std::make_unique<FailingDriver>(runtime, codes); });
+  world.AddNode(NodeId(2), [&](Runtime& runtime) { return std::make_unique<DriverCaller>(runtime, outcome); });
+  world.BootAll();
+  world.RunUntil([&] { return outcome.has_value(); }, seconds(10));
+  return outcome.value();
+}
+
+TEST_CASE("PdClient: a refusal of a later attempt does not deny the effect of an earlier one") {
+  for (const StatusCode refusal : {StatusCode::kVersionMismatch, StatusCode::kNoSpace}) {
+    CHECK(OutcomeOfDriverAnswers({StatusCode::kUnknownOutcome, refusal}) == StatusCode::kUnknownOutcome);
+    CHECK(OutcomeOfDriverAnswers({StatusCode::kBusy, refusal}) == refusal);
+  }
+  // This answer tells the caller about the state, which includes the earlier attempt.
+  CHECK(OutcomeOfDriverAnswers({StatusCode::kUnknownOutcome, StatusCode::kNotFound}) == StatusCode::kNotFound);
+}
+
+}  // namespace
+}  // namespace orrery
