@@ -56,8 +56,10 @@ class DriverCaller final : public Node {
 StatusCode OutcomeOfDriverAnswers(const std::vector<StatusCode>& codes) {
   std::optional<StatusCode> outcome;
   sim::World world({.choices = {.seed = 1}});
-  world.AddNode(NodeId(1), [&](Runtime& runtime) { return std::make_unique<FailingDriver>(runtime, codes); });
-  world.AddNode(NodeId(2), [&](Runtime& runtime) { return std::make_unique<DriverCaller>(runtime, outcome); });
+  world.AddNode(NodeId(1), [&](Runtime& runtime) { return std::make_unique<FailingDriver>(runtime, codes); },
+                {.has_engine = false});
+  world.AddNode(NodeId(2), [&](Runtime& runtime) { return std::make_unique<DriverCaller>(runtime, outcome); },
+                {.has_engine = false});
   world.BootAll();
   world.RunUntil([&] { return outcome.has_value(); }, seconds(10));
   return outcome.value();
