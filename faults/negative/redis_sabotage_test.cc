@@ -98,6 +98,7 @@ TEST_CASE("Redis sabotage: a group's read misses entries, or its stream gets ext
   const auto nothing = [](RedisWords& words) { words = {"GET", "absent"}; };
   CHECK(RedisViolation({GroupOperations::kKind}, "XREADGROUP", nothing, 4) == "redis-group");
   const auto twice = [](RedisWords& words) {
+    if (!words[1].ends_with("jobs")) return;
     const Bytes add = "redis.call('XADD', KEYS[1], '*', 'job', '1')";
     words = {"EVAL", add + " return " + add, "1", words[1]};
   };

@@ -407,9 +407,10 @@ Status RedisWorkload::Finish(WorkloadClient& client, Deadline deadline) {
 }
 
 LawReport RedisWorkload::JudgeOperations() {
+  // First, because the holders of a shared lock also get wrong answers about it.
+  if (const std::string shared = locks_.Judge(); !shared.empty()) return LawReport::Broken("lock-shared", shared);
   if (!nonsense_.empty()) return LawReport::Broken("redis-answer", nonsense_);
   if (!needless_loss_.empty()) return LawReport::Broken("redis-lost-reply", needless_loss_);
-  if (const std::string shared = locks_.Judge(); !shared.empty()) return LawReport::Broken("lock-shared", shared);
   if (const std::string denial = locks_.JudgeDenials(); !denial.empty())
     return LawReport::Broken("lock-refused", denial);
   if (!boards_.Judge().empty()) return LawReport::Broken("board", boards_.Judge());
