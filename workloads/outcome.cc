@@ -41,7 +41,7 @@ void NoteRefusal(Probes& probes, RefusalCause cause) {
   switch (cause) {
     case RefusalCause::kNoSpace: ORRERY_PROBE(probes, "workload.refused.no_space"); break;
     case RefusalCause::kNoMemory: ORRERY_PROBE(probes, "workload.refused.no_memory"); break;
-    case RefusalCause::kClusterVersion: ORRERY_PROBE(probes, "workload.refused.cluster_version"); break;
+    case RefusalCause::kUnfinalized: ORRERY_PROBE(probes, "workload.refused.cluster_version"); break;
     case RefusalCause::kTooOld: ORRERY_PROBE(probes, "workload.refused.too_old"); break;
     case RefusalCause::kConflict: ORRERY_PROBE(probes, "workload.refused.conflict"); break;
     case RefusalCause::kRights: ORRERY_PROBE(probes, "workload.refused.rights"); break;
@@ -105,8 +105,7 @@ OperationOutcome WorkloadClient::OutcomeOf(const Status& status) const {
   if (IsRetryable(code) || code == StatusCode::kClosed) return OperationOutcome::Failed();
   if (LacksSpace(status)) return OperationOutcome::Refused(RefusalCause::kNoSpace);
   if (code == StatusCode::kVersionMismatch) {
-    if (is_real || !observer->configuration().finalized)
-      return OperationOutcome::Refused(RefusalCause::kClusterVersion);
+    if (is_real || !observer->configuration().finalized) return OperationOutcome::Refused(RefusalCause::kUnfinalized);
     return OperationOutcome::Unexplained(status.Wrap("a finalized cluster asks for an upgrade"));
   }
   return is_real ? OperationOutcome::Failed() : OperationOutcome::Unexplained(status);

@@ -23,14 +23,14 @@ struct WorkloadStats {
 
 /// Why a cluster may decline an operation.
 enum class RefusalCause : uint8_t {
-  kNoSpace,         ///< A disk is nearly full.
-  kNoMemory,        ///< A store is short of memory.
-  kClusterVersion,  ///< The cluster is not finalized at the version that the operation needs.
-  kTooOld,          ///< Garbage collection or a compaction has passed the timestamp or the revision.
-  kConflict,        ///< Another operation came first, or a lock has expired.
-  kRights,          ///< The user lacks a grant or the password.
-  kGone,            ///< What the operation names was deleted or revoked, or has expired.
-  kRegionBorder,    ///< The keys of an atomic batch lie in several regions.
+  kNoSpace,       ///< A disk is nearly full.
+  kNoMemory,      ///< A store is short of memory.
+  kUnfinalized,   ///< The cluster is not finalized at the version that the operation needs.
+  kTooOld,        ///< Garbage collection or a compaction has passed the timestamp or the revision.
+  kConflict,      ///< Another operation came first, or a lock has expired.
+  kRights,        ///< The user lacks a grant or the password.
+  kGone,          ///< What the operation names was deleted or revoked, or has expired.
+  kRegionBorder,  ///< The keys of an atomic batch lie in several regions.
 };
 
 /// How one operation ended. It has no default, so that success must be stated.
