@@ -98,8 +98,10 @@ OperationOutcome WorkloadClient::OutcomeOf(const Status& status) const {
   const bool is_real = observer == nullptr;
   if (SaysRedisHasNoRoom(status)) {
     if (is_real || observer->IsSpaceLow()) return OperationOutcome::Refused(RefusalCause::kNoSpace);
-    if (observer->WasMemoryShort()) return OperationOutcome::Refused(RefusalCause::kNoMemory);
-    return OperationOutcome::Unexplained(status);
+    if (!observer->WasMemoryShort()) return OperationOutcome::Unexplained(status);
+    // The shortage may be long over. Once no fault is left, the availability invariants demand that writes succeed.
+    const bool is_calm = observer->LongestCalm(seconds(1)) >= seconds(1);
+    return is_calm ? OperationOutcome::Failed() : OperationOutcome::Refused(RefusalCause::kNoMemory);
   }
   // Clients retry these, overload included, until their deadline. The availability invariants demand the cause.
   if (IsRetryable(code) || code == StatusCode::kClosed) return OperationOutcome::Failed();

@@ -33,10 +33,16 @@ class ClockWatch {
     // A store of release 00001bd cannot be asked for its clock.
     if (shape_.mixed_releases) return;
     if (!shape_.placement) NoteStaticVoters(cluster);
-    Duration now = cluster.world().Now();
+    const Duration now = cluster.world().Now();
     if (invariant_.Look(store_times_ms_, now).empty()) return;
     // A store that was paused within its turn has already seen the time at which that ends.
-    for (const StoreId store : cluster.stores()) now = std::max(now, cluster.world().LoopBusyUntil(NodeIdOf(store)));
+    auto time_ms = store_times_ms_.begin();
+    for (const StoreId store : cluster.stores()) {
+      if (cluster.world().NodeOf(NodeIdOf(store)) == nullptr) continue;
+      const Duration early = std::max(cluster.world().LoopBusyUntil(NodeIdOf(store)), now) - now;
+      *time_ms -= std::min(*time_ms, static_cast<uint64_t>(early / milliseconds(1)));
+      ++time_ms;
+    }
     const std::string words = invariant_.Look(store_times_ms_, now);
     if (!words.empty()) cluster.Break("time-moved-by-minority", words, "");
   }

@@ -191,6 +191,7 @@ void AddLongFault(const Scenario& pool, Duration start, const Random& random, Sc
     for (const WorkloadPlan& workload : run.workloads) {
       run.safety = std::max(run.safety, start + workload.options.operation_timeout + kLongFaultBeyondTimeout);
     }
+    run.safety_events = 0;  // The fault must outlast the timeouts, however busy the run is.
     run.faults.push_back({.kind = plan.kind,
                           .every = kPastStep,
                           .lasts = {run.safety, run.safety},

@@ -193,7 +193,7 @@ def run_load(cluster: FaultyCluster, protocol: str, seconds: float, done: thread
             report = json.loads(cluster.run("workload", "run", name, "--seconds", seconds, "--clients", 2,
                                             "--history", cluster.folder / f"{protocol}.history", "-o", "json",
                                             *(["--grpc"] if protocol == "grpc" else [])))
-            counts.update({"runs": 1, **{key: report[key] for key in ("acknowledged", "failed", "unknown")}})
+            counts.update({"runs": 1, **{key: report[key] for key in ("acknowledged", "refused", "failed", "unknown")}})
             if done.is_set():
                 break
     finally:

@@ -75,7 +75,7 @@ class RequestDraw {
         .forges = true};
     std::unique_ptr<pb::Message> request = NewMessage(type);
     RequestGenerator generator(Random(random_.NextU64()), vocabulary);
-    generator.Fill(*request, {}, Any(std::array{0.0, 0.05, 0.3}));
+    generator.Fill(*request, {}, Any(std::array{0.0, 0.05, 0.4}));
     return request;
   }
 
