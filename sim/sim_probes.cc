@@ -10,6 +10,7 @@ std::map<std::string, uint64_t> ProbeCounts::All() const {
 }
 
 void ProbeCounts::AddRare(std::string_view name, NodeId where) {
+  if (!where.valid() || IsClientNode(where)) return;
   for (const std::string_view outside_of_stores : {"faults.", "workload.", "client.", "mutant."}) {
     if (name.starts_with(outside_of_stores)) return;
   }

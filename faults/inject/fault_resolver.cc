@@ -68,7 +68,8 @@ bool FaultResolver::TakeAim(FaultEntry& fault, Aim aim, StoreId there) const {
                          : aim == Aim::kLeader    ? cluster_.oracle().LeaderOf(cluster_.oracle().latest_region())
                          : aim == Aim::kPlacement ? cluster_.oracle().LeaderOf(kPdRegion)
                                                   : cluster_.oracle().deposed();
-  if (!victim.valid()) return false;
+  // Clients and offline commands share code with the stores, so a moment can come in one of them.
+  if (std::ranges::count(cluster_.stores(), victim) == 0) return false;
   if (fault.kind == FaultKind::kPartitionOneWay) return PartOneWay(fault, victim);
   fault.targets = {NodeIdOf(victim)};
   const FaultFields& fields = FaultFieldsOf(fault.kind);

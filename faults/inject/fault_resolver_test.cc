@@ -97,5 +97,13 @@ TEST_CASE("SimCluster: as many members may lose durable state as leave a quorum,
   }
 }
 
+TEST_CASE("FaultResolver: a fault that is aimed at the place of a moment strikes only a store") {
+  Led led(3);
+  const FaultResolver resolver(led.cluster());
+  FaultEntry fault = resolver.Resolve(FaultKind::kPowerLoss, Random(1), seconds(1)).value();
+  CHECK_FALSE(resolver.TakeAim(fault, Aim::kThere, StoreOf(SimCluster::ClientNode(0))));
+  CHECK(resolver.TakeAim(fault, Aim::kThere, StoreId(2)));
+}
+
 }  // namespace
 }  // namespace orrery::faults
