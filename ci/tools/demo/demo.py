@@ -181,7 +181,7 @@ def next_steps(preset):
     heading("what to try next")
     steps = {"./ci/demo --stay" + " --release" * (preset == "release"): "leaves the cluster up, with a shell",
              f"build/{preset}/orrery-sim run --scenario everything --seed 1": "every kind of fault in one simulated minute",
-             f"build/{preset}/orrery-sim view --scenario canary --seed 7": "a run that loses data, as a page"}
+             f"build/{preset}/orrery-sim view --scenario canary --seed 19": "a run that loses data, as a page"}
     if preset == "quick":
         steps["./ci/demo --release"] = "builds the optimized programs: these are not, and are slow"
     say("\n".join(f"{command:<{max(map(len, steps))}}   {effect}" for command, effect in steps.items()))
