@@ -172,7 +172,9 @@ class Restoring(FeedCase):
                         120,
                         env=os.environ | {"PATH": f"{ORRERY.parent}:{os.environ['PATH']}", "ORRERY_CONFIG": str(cluster.config)})
                    for block in re.findall(r"```sh\n(.*?) *```", section, re.S)]
-        self.assertGreater(datetime.datetime.fromisoformat(json.loads(outputs[0])["time"]), before)
+        _count, flushed_at, commit = outputs[0].splitlines()[0].split()
+        self.assertGreater(datetime.datetime.fromisoformat(flushed_at), before)
+        self.assertRegex(commit, r"^\d{18}$")
         self.assertIn("restorable", outputs[1])
         self.assertEqual(cluster.redis(1, ["GET greeting", "HGETALL cart", "LRANGE jobs 0 -1", "GET later"]),
                          ["hello", ["apples", "1", "pears", "2"], ["a", "b"], "1"])
