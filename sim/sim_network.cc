@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "runtime/base/assert.h"
+#include "sim/heap_account.h"
 #include "sim/node_boot.h"
 #include "sim/sim_node.h"
 
@@ -90,7 +91,10 @@ bool SimNetwork::Passes(NodeId from, NodeId to, Channel channel, Bytes& message)
   return std::ranges::all_of(rules_, [&](const auto& entry) {
     const NetworkRule& rule = entry.second;
     if (rule.kind != RuleKind::kFilter || !rule.Covers(from, to)) return true;
-    const Bytes before = message;
+    const Bytes before = [&] {
+      const HeapAccount::Scope not_the_senders(0);
+      return message;
+    }();
     const bool passes = rule.filter(channel, message);
     if (!passes || message != before) {
       Filtered& filtered = filtered_[{from, to}];
