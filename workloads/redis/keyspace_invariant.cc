@@ -68,6 +68,7 @@ std::optional<std::vector<RedisReference>> KeyspaceInvariant::StatesAfterReplies
       times.insert(from_ms);
       for (const uint64_t time : times) {
         const bool is_last = time == *times.rbegin();
+        // NOLINTNEXTLINE(bugprone-use-after-move): it is moved only in the last pass of this loop.
         RedisReference& after = states.emplace_back(is_last ? std::move(before) : RedisReference(before), time).first;
         const std::string mismatch = CheckAsUser(after, one, {(*pending_->replies)[i]}, time);
         if (!mismatch.empty()) mismatches += (mismatches.empty() ? "" : "; ") + mismatch;
