@@ -80,6 +80,7 @@ void AddLimit(Plan& plan, size_t limit) {
 void AddOrderBy(Plan& plan, size_t limit, ExpressionDrawer& drawer, Random& random) {
   tipb::TopN& top = *AddExecutor(plan, tipb::TypeTopN).mutable_topn();
   top.set_limit(limit);
+  if (limit == 0) plan.overflows = false;  // No row is read, so the condition is never evaluated.
   plan.text += " ORDER BY";
   std::vector<std::pair<Expression, bool>> items;
   for (int64_t left = random.Between(1, 2); left >= 0; --left) {
