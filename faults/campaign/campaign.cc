@@ -276,20 +276,11 @@ class Campaign {
   /// What the summary needs of a result, and the ledger if it is new to it: its counts are summed up and dropped.
   void Keep(SeedResult result, bool for_ledger) {
     schedule_.Learn(result.scenario, result.seed, result.probes, result.cpu_seconds);
-    AddSightings(summary_.sightings, result);
-    AddToNight(summary_.night, result);
-    summary_.matrix.Add(result);
-    for (const auto& [name, share] : result.judged) summary_.judged[name] += share;
     if (for_ledger && !IsWorthAnotherRun(result)) {
       AddSightings(for_ledger_, result);
       AddToNight(night_for_ledger_, result);
     }
-    result.probes.clear();
-    result.faults.clear();
-    result.plans.clear();
-    result.judged.clear();
-    result.probes_during_faults.reset();
-    summary_.results.push_back(std::move(result));
+    AddResult(summary_, std::move(result));
   }
 
   /// What is shrunk, and where it is written, is by now in the results.

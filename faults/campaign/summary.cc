@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "faults/run/determinism.h"
 #include "faults/run/simulation.h"
@@ -35,18 +36,7 @@ void SumUp(CampaignSummary& summary) {
 constexpr uint64_t kSeedsWithoutSuccessMax = 20;
 
 void FindWorkloadsWithoutSuccess(CampaignSummary& summary) {
-  struct Totals {
-    uint64_t passed_seeds = 0;
-    uint64_t acknowledged = 0;
-  };
-  std::map<std::string, Totals> workloads;
-  for (const SeedResult& result : summary.results) {
-    for (const auto& [name, acknowledged] : result.acknowledged_by_workload) {
-      workloads[name].passed_seeds += result.ok() ? 1 : 0;
-      workloads[name].acknowledged += acknowledged;
-    }
-  }
-  for (const auto& [name, totals] : workloads) {
+  for (const auto& [name, totals] : summary.workloads) {
     if (totals.acknowledged > 0 || totals.passed_seeds < kSeedsWithoutSuccessMax) continue;
     summary.blindness.push_back(
         fmt::format("workload {} had no operation acknowledged in any of {} seeds", name, totals.passed_seeds));
@@ -80,6 +70,24 @@ double ScenarioTotals::SeedsPerCpuMinute() const {
 const KnownFailure* ExcuseOf(const CampaignSummary& summary, const std::string& signature) {
   const KnownFailure* const known = FindKnown(summary.known, signature);
   return known != nullptr && !IsExpired(*known, summary.today) ? known : nullptr;
+}
+
+void AddResult(CampaignSummary& summary, SeedResult result) {
+  AddSightings(summary.sightings, result);
+  AddToNight(summary.night, result);
+  summary.matrix.Add(result);
+  for (const auto& [name, share] : result.judged) summary.judged[name] += share;
+  for (const auto& [name, acknowledged] : result.acknowledged_by_workload) {
+    summary.workloads[name].passed_seeds += result.ok() ? 1 : 0;
+    summary.workloads[name].acknowledged += acknowledged;
+  }
+  result.probes.clear();
+  result.faults.clear();
+  result.plans.clear();
+  result.judged.clear();
+  result.acknowledged_by_workload.clear();
+  result.probes_during_faults.reset();
+  summary.results.push_back(std::move(result));
 }
 
 void FinishSummary(CampaignSummary& summary, const std::set<std::string>& existing) {

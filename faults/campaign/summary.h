@@ -31,6 +31,12 @@ struct ScenarioTotals {
   double SeedsPerCpuMinute() const;
 };
 
+/// Sums over the seeds in which one workload ran.
+struct WorkloadTotals {
+  uint64_t passed_seeds = 0;
+  uint64_t acknowledged = 0;
+};
+
 /// One seed of a scenario that must fail.
 struct CanaryRun {
   SeedResult result;
@@ -52,6 +58,7 @@ struct CampaignSummary {
   std::vector<SeedResult> results;  ///< Without their counts.
   SightingsByScenario sightings;
   std::map<std::string, JudgedShare> judged;  ///< By liveness invariant, over all seeds.
+  std::map<std::string, WorkloadTotals> workloads;
   FeatureMatrix matrix;                       ///< Without the canaries.
   std::vector<MinimalRun> minimal_runs;
   std::vector<KnownFailure> known;
@@ -69,6 +76,9 @@ struct CampaignSummary {
   std::vector<std::string> blindness;   ///< Why the pipeline itself is red; empty if it is not.
   sim::ExitCode verdict = sim::ExitCode::kOk;
 };
+
+/// Adds the counts of a result to the summary's sums, and keeps the result without them.
+void AddResult(CampaignSummary& summary, SeedResult result);
 
 /// Sums, groups, compares and judges. The verdict is the gravest (lowest) exit code of the failures that are not known;
 /// kHarness if there is none but the pipeline is blind or a known failure has expired; kUndecided if it was interrupted

@@ -29,7 +29,7 @@ CampaignSummary Finished(std::vector<SeedResult> results, std::vector<KnownFailu
   CampaignSummary summary;
   summary.label = "2026-11-21 <abc>";
   summary.today = 20261121;
-  summary.results = std::move(results);
+  for (SeedResult& result : results) AddResult(summary, std::move(result));
   summary.known = std::move(known);
   FinishSummary(summary, {"probe p", "plan kill"});
   return summary;
