@@ -36,7 +36,7 @@ INCLUDE = re.compile(r'^\s*#\s*include\s*["<]([^">]+)[">]', re.MULTILINE)
 INCLUDE_FOLDERS = [".", "build/tidy/gen", "build/tidy/gen/zones", "build/tidy/embedded/include"]
 FLAGS = ["-xc++", "-std=c++20", "-w", "-ferror-limit=0", *(f"-I{folder}" for folder in INCLUDE_FOLDERS)]
 PARSER_OPTIONS = ("-D", "-I", "-fno-access-control")
-BATCH_LINES_MAX = 8000
+BATCH_LINES_MAX = 16000
 ENTRY_POINTS = frozenset({"main", "LLVMFuzzerTestOneInput"})
 
 

@@ -7,6 +7,7 @@ clang-format checks all files. Ends with "N passed, N failed", which counts tool
 """
 
 import argparse
+import concurrent.futures
 import functools
 import math
 import os
@@ -99,8 +100,10 @@ def main() -> int:
     TOOLS["clang-tidy"] = functools.partial(run_clang_tidy, analyze_all=arguments.analyze_all, seconds=arguments.minutes * 60,
                                             day=arguments.day)
     score = Score(may_skip=False)
-    for tool in choose(list(TOOLS), str, ",".join(arguments.tools), "tool"):
-        check(tool, score)
+    tools = choose(list(TOOLS), str, ",".join(arguments.tools), "tool")
+    # Only clang-tidy uses several CPUs, so the other tools run beside it.
+    with concurrent.futures.ThreadPoolExecutor(2) as pool:
+        list(pool.map(functools.partial(check, score=score), sorted(tools, key=lambda tool: tool != "clang-tidy")))
     return score.finish()
 
 
