@@ -83,6 +83,11 @@ struct GrpcSession::Hooks {
     if (call->header_bytes_ > Session(session).limits_.header_bytes_max) return NGHTTP2_ERR_CALLBACK_FAILURE;
     const std::string_view name = TextOf(name_at, name_size);
     const std::string_view value = TextOf(value_at, value_size);
+    if (frame->headers.cat != NGHTTP2_HCAT_REQUEST || name == ":authority") return 0;
+    if (nghttp2_check_header_value(value_at, value_size) == 0) {
+      nghttp2_submit_rst_stream(http2, NGHTTP2_FLAG_NONE, frame->hd.stream_id, NGHTTP2_PROTOCOL_ERROR);
+      return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+    }
     if (name == ":path") call->path_ = value;
     if (name == ":method") call->method_ = value;
     if (name == "content-type") call->content_type_ = value;
@@ -145,6 +150,9 @@ GrpcSession::GrpcSession(Acceptor& acceptor, const GrpcLimits& limits) : accepto
   nghttp2_option* options = nullptr;
   ORRERY_ASSERT(nghttp2_option_new(&options) == 0);
   nghttp2_option_set_no_closed_streams(options, 1);
+  // Some of etcd's clients send a URL or a list as :authority. nghttp2 accepts that only without its checks of HTTP
+  // messages, so OnHeader and Begin check what a call depends on.
+  nghttp2_option_set_no_http_messaging(options, 1);
   // Clients that give up many calls at a time, after a timeout say, mean no harm.
   nghttp2_option_set_stream_reset_rate_limit(options, UINT64_MAX, 0);
   ORRERY_ASSERT(nghttp2_session_server_new2(&http2_, callbacks, this, options) == 0);

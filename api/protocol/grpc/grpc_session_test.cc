@@ -168,6 +168,21 @@ TEST_CASE("GrpcSession: bad calls are refused in the words of the protocol") {
   CHECK(client[second].headers.at("grpc-status") == "8");
 }
 
+TEST_CASE("GrpcSession: any authority is accepted, and a control character in another header resets only its call") {
+  for (const char* authority : {"http://a:1", "#initially=[a:1;b:2]", "", "a\nb"}) {
+    CAPTURE(authority);
+    GrpcTestClient client;
+    EchoServer server;
+    const int32_t bad = client.Ask("/a\nb", "no");
+    const int32_t good = client.Ask("/a/B", "yes", {{":authority", authority}});
+    REQUIRE(Talk(client, server).ok());
+    CHECK(client[bad].over);
+    CHECK(client[good].messages == std::vector<Bytes>{"yes", "yes"});
+    CHECK(server.events == "call /a/B\nmessage of 3\ngone\n");
+    CHECK(server.session.calls() == 0);
+  }
+}
+
 TEST_CASE("GrpcSession: messages may be compressed; what one of them becomes is bounded") {
   const Bytes text = "a message" + Bytes(50'000, 'x');
   const auto framed = [](const Bytes& packed) {
