@@ -93,6 +93,7 @@ Result<etcdcallpb::Reply> EtcdMember::Execute(etcdcallpb::Call& call, Deadline d
     return ReadEtcdLocally(call, machine()->etcd());
   }
   Result<etcdcallpb::Reply> reply = IsEtcdWrite(call) ? Write(call, deadline) : Read(call, deadline);
+  if (reply.ok()) answered_revision_ = std::max(answered_revision_, reply->revision());
   if (!reply.ok() || reply->code() == 0) return reply;
   return Status(static_cast<StatusCode>(reply->code()), reply->refusal());
 }

@@ -35,6 +35,8 @@ class EtcdMember {
   Peer* peer() const;
   const PdMachine* machine() const;
   bool KnowsLeader() const;
+  /// The highest revision of the leader's replies to Execute. The replica may not have reached it yet.
+  int64_t answered_revision() const { return answered_revision_; }
   /// Sets all but the revision.
   void Sign(etcdserverpb::ResponseHeader& header) const;
 
@@ -50,6 +52,7 @@ class EtcdMember {
   const Parts parts_;
   const uint64_t sender_;
   uint64_t writes_ = 0;
+  int64_t answered_revision_ = 0;
   /// From the latest reply; invalid after a failure.
   StoreId leader_;
   Term term_;

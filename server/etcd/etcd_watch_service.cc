@@ -41,8 +41,8 @@ class EtcdWatchService::Stream final : public GrpcHandler {
 
   void OnMessage(GrpcServerCall& call, ByteView message) override {
     if (waiting_bytes_ > kEtcdWatcherBytesMax) return FinishEtcdCall(call, EtcdTooManyRequests());
-    waiting_bytes_ += message.size() + sizeof(Bytes);
-    waiting_.emplace_back(message);
+    waiting_bytes_ += message.size() + sizeof(Waiting);
+    waiting_.push_back({.message = Bytes(message), .answered_revision = member_.answered_revision()});
     wake_.NotifyAll();
     if (std::exchange(is_begun_, true)) return;
     if (service_.is_stopped_) return FinishEtcdCall(call, EtcdStopped());
@@ -68,6 +68,12 @@ class EtcdWatchService::Stream final : public GrpcHandler {
   void OnGone() override { wake_.NotifyAll(); }
 
  private:
+  /// A request that has not been handled yet.
+  struct Waiting {
+    Bytes message;
+    int64_t answered_revision = 0;  ///< The member's, when the request arrived.
+  };
+
   /// Keeps the service's accounts, and ends the call if its fiber is cancelled.
   class Registration {
    public:
@@ -93,6 +99,10 @@ class EtcdWatchService::Stream final : public GrpcHandler {
     const uint64_t number_;
   };
 
+  bool IsOver(const GrpcServerCall& call) const {
+    return call.gone() || (is_half_closed_ && waiting_.empty() && watchers_.empty());
+  }
+
   /// Suspends.
   Status Serve(GrpcServerCall& call) {
     // Legal: clients cannot choose the interval.
@@ -101,7 +111,7 @@ class EtcdWatchService::Stream final : public GrpcHandler {
     Instant led_at = runtime_.clock.Now();
     Instant progress_at = led_at;
     MemoryAccount::Charge charge(&runtime_.process.memory());
-    while (!call.gone() && !(is_half_closed_ && waiting_.empty() && watchers_.empty())) {
+    while (!IsOver(call)) {
       const Instant now = runtime_.clock.Now();
       if (member_.KnowsLeader()) led_at = now;
       if (call.requires_leader() && now - led_at > kEtcdLeaderlessMax) return EtcdNoLeader();
@@ -113,7 +123,7 @@ class EtcdWatchService::Stream final : public GrpcHandler {
       if (!charge.Set(watchers_.cost() + waiting_bytes_).ok()) return EtcdTooManyRequests();
       if (has_worked) {
         AwaitClient(call);
-      } else if (!call.gone() && !(is_half_closed_ && watchers_.empty())) {
+      } else if (!IsOver(call)) {
         const Deadline look_again = Deadline::After(now, kEtcdLookAgain);
         bool was_woken = false;
         (void)wake_.AwaitUntil(look_again, [&was_woken] { return std::exchange(was_woken, true); });
@@ -122,22 +132,29 @@ class EtcdWatchService::Stream final : public GrpcHandler {
     return Status::Ok();
   }
 
+  /// False: no request waits, or the first one has to wait for the replica. Does not suspend.
+  Result<bool> HandleRequest(const EtcdState& state, EtcdWatchers::Responses& responses) {
+    if (waiting_.empty()) return false;
+    const Waiting& first = waiting_.front();
+    etcdserverpb::WatchRequest request;
+    if (!request.ParseFromString(first.message)) return Status(StatusCode::kInvalidArgument, "malformed WatchRequest");
+    // A watcher that begins now must not get a write that this member has acknowledged already.
+    const bool begins_now = request.has_create_request() && request.create_request().start_revision() == 0;
+    if (begins_now && state.head().revision < first.answered_revision) return false;
+    const bool has_room = service_.watcher_bytes_ + first.message.size() < kEtcdWatcherBytesMax;
+    waiting_bytes_ -= first.message.size() + sizeof(Waiting);
+    waiting_.pop_front();
+    watchers_.Handle(request, has_room, state, responses);
+    return true;
+  }
+
   /// False: there was nothing to do. Does not suspend.
   Result<bool> Step(const PdMachine& machine, EtcdWatchers::Responses& responses) {
     const EtcdState& state = machine.etcd();
     const size_t cost_before = watchers_.cost();
-    bool has_worked = true;
-    if (waiting_.empty()) {
-      has_worked = watchers_.Step(state, responses, EtcdRevisionAt(machine.state().timeline().revision_floor_ms));
-    } else {
-      etcdserverpb::WatchRequest request;
-      if (!request.ParseFromString(waiting_.front()))
-        return Status(StatusCode::kInvalidArgument, "malformed WatchRequest");
-      const bool has_room = service_.watcher_bytes_ + waiting_.front().size() < kEtcdWatcherBytesMax;
-      waiting_bytes_ -= waiting_.front().size() + sizeof(Bytes);
-      waiting_.pop_front();
-      watchers_.Handle(request, has_room, state, responses);
-    }
+    ORRERY_ASSIGN_OR_RETURN(const bool has_handled, HandleRequest(state, responses));
+    const bool has_worked =
+        has_handled || watchers_.Step(state, responses, EtcdRevisionAt(machine.state().timeline().revision_floor_ms));
     ORRERY_ASSERT(service_.watcher_bytes_ >= cost_before);
     ORRERY_ASSERT(waiting_.empty() == (waiting_bytes_ == 0));
     for (const etcdserverpb::WatchResponse& response : responses) {
@@ -187,7 +204,7 @@ class EtcdWatchService::Stream final : public GrpcHandler {
   EtcdMember& member_;
   Runtime& runtime_;
   EtcdWatchers watchers_;
-  std::deque<Bytes> waiting_;
+  std::deque<Waiting> waiting_;
   size_t waiting_bytes_ = 0;
   size_t unsent_bytes_ = 0;  ///< Since the client was last known to have made room for everything.
   bool is_begun_ = false;

@@ -145,6 +145,41 @@ TEST_CASE("etcd: writes need cluster version 3, and a TiDB server's registration
   CHECK(holds() == "gc_worker");
 }
 
+/// Puts a key through `member`, and then watches it there from now on. Returns the revisions of the put and of the
+/// watcher's creation.
+Result<std::pair<int64_t, int64_t>> PutThenWatch(ClientHost& host, size_t member) {
+  const Deadline deadline = host.DeadlineIn(seconds(10));
+  ORRERY_ASSIGN_OR_RETURN(const auto puts, host.pd_gateway()->Open("/etcdserverpb.KV/Put", member, deadline));
+  ORRERY_ASSIGN_OR_RETURN(const auto watches, host.pd_gateway()->Open("/etcdserverpb.Watch/Watch", member, deadline));
+  etcdserverpb::PutRequest put;
+  put.set_key("k");
+  puts->Send(put.SerializeAsString());
+  ORRERY_ASSIGN_OR_RETURN(const Bytes put_answer, puts->Receive(deadline));
+  etcdserverpb::WatchRequest watch;
+  watch.mutable_create_request()->set_key("k");
+  watches->Send(watch.SerializeAsString());
+  ORRERY_ASSIGN_OR_RETURN(const Bytes watch_answer, watches->Receive(deadline));
+  etcdserverpb::PutResponse written;
+  etcdserverpb::WatchResponse created;
+  REQUIRE((written.ParseFromString(put_answer) && created.ParseFromString(watch_answer) && created.created()));
+  return std::pair(written.header().revision(), created.header().revision());
+}
+
+TEST_CASE("etcd: a watch from now on begins after the puts that its member has acknowledged") {
+  PdTestCluster test(true);
+  test.Finalize();
+  test.RunClient([](ClientHost& host) {
+    int judged = 0;
+    for (size_t round = 0; round < 150; ++round) {
+      const auto revisions = PutThenWatch(host, round);
+      if (!revisions.ok()) continue;  // Simulated queues are full now and then.
+      CHECK(revisions->first <= revisions->second);
+      ++judged;
+    }
+    CHECK(judged > 100);
+  });
+}
+
 TEST_CASE("etcd: a renewal does not wait behind other requests") {
   PdTestCluster test(false);
   test.Finalize();
