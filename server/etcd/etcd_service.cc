@@ -1,10 +1,13 @@
 #include "server/etcd/etcd_service.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <charconv>
 #include <utility>
 
 #include "api/pd_admin_api.h"
+#include "api/protocol/http/health_pages.h"
 #include "client/pd_client.h"
 #include "pd/gc.h"
 #include "pd/pd_machine.h"
@@ -18,8 +21,12 @@ namespace {
 
 constexpr size_t kEtcdCallsMax = 2048;
 constexpr Duration kEtcdCallTimeout = seconds(7);
-/// Clients look at it to learn what they may ask.
-constexpr char kLikeEtcd[] = "3.4.0";
+constexpr Duration kEtcdHealthTimeout = seconds(2);
+/// Clients look at it to learn what they may ask. It is the first release whose progress notifications never overtake
+/// events, so some clients send no progress requests to earlier ones.
+constexpr char kLikeEtcd[] = "3.4.31";
+/// etcd's cluster version has no patch level.
+constexpr char kLikeEtcdCluster[] = "3.4.0";
 /// Where TiKV's clients look for the safe point of garbage collection. They may put a prefix of their own before it.
 constexpr ByteView kSavedSafePointKey = "/tidb/store/gcworker/saved_safe_point";
 /// Each TiDB server registers below it when it starts.
@@ -80,7 +87,52 @@ void EtcdService::AddMethods(GrpcMethods& methods) {
                                             client.Send(Describe());
                                             return true;
                                           });
+  AddInOrder<etcdserverpb::AlarmRequest>(
+      methods, "/etcdserverpb.Maintenance/Alarm", fibers_,
+      [this](GrpcServerCall& client, const auto& requests) { return AnswerAlarm(client, requests.front()); });
   watches_.AddMethods(methods);
+}
+
+bool EtcdService::HasPage(std::string_view path) {
+  return path == "/version" || path == "/health";
+}
+
+HttpResponse EtcdService::Page(const HttpRequest& request) {
+  ORRERY_ASSERT(HasPage(request.path));
+  if (const auto refusal = RefuseUnlessRead(request)) return *refusal;
+  if (request.path == "/version") {
+    return {.content_type = "application/json",
+            .body = fmt::format(R"({{"etcdserver":"{}","etcdcluster":"{}"}})", kLikeEtcd, kLikeEtcdCluster)};
+  }
+  const bool is_healthy = IsHealthy();
+  return {.status = is_healthy ? 200 : 503,
+          .content_type = "application/json",
+          .body = fmt::format(R"({{"health":"{}"}})", is_healthy)};
+}
+
+/// Whether a linearizable read succeeds through this member.
+bool EtcdService::IsHealthy() {
+  const Deadline deadline = Deadline::After(member_.parts().runtime.clock.Now(), kEtcdHealthTimeout);
+  if (!member_.KnowsLeader()) return false;
+  const MutexLock lock(checking_health_);
+  etcdcallpb::Call call;
+  call.mutable_range()->set_key("health");
+  call.mutable_range()->set_count_only(true);
+  return !deadline.PassedAt(member_.parts().runtime.clock.Now()) && member_.Execute(call, deadline).ok();
+}
+
+/// In etcd, an alarm makes the cluster refuse writes until somebody disarms it. There is no such state here: a limit
+/// refuses only the write that exceeds it, and the placement driver may use its disk's reserve.
+bool EtcdService::AnswerAlarm(GrpcServerCall& client, const etcdserverpb::AlarmRequest& request) const {
+  using Request = etcdserverpb::AlarmRequest;
+  if (request.action() != Request::GET && request.action() != Request::DEACTIVATE) {
+    client.Finish(GrpcCode::kUnimplemented, "alarms can be listed and disarmed, but not raised");
+    return false;
+  }
+  etcdserverpb::AlarmResponse response;
+  *response.mutable_header() = Describe().header();
+  client.Send(response);
+  return true;
 }
 
 Result<etcdcallpb::Reply> EtcdService::Execute(const GrpcServerCall& client, etcdcallpb::Call& call) {

@@ -1,7 +1,10 @@
 #pragma once
 
+#include <string_view>
 #include <vector>
 
+#include "api/protocol/http/http_message.h"
+#include "runtime/fiber/mutex.h"
 #include "server/etcd/etcd_member.h"
 #include "server/etcd/etcd_watch_service.h"
 #include "server/tikv/serve_in_order.h"
@@ -10,8 +13,8 @@ namespace orrery {
 
 class AccessControl;
 
-/// etcd's KV, Lease, Watch and Maintenance services (docs/use/etcd.md), which every member of the placement driver
-/// serves at each of its addresses. Owned by the node. No public function suspends.
+/// etcd's KV, Lease, Watch and Maintenance services and its HTTP pages (docs/use/etcd.md), which every member of the
+/// placement driver serves at each of its addresses. Owned by the node. Of the public functions, only Page suspends.
 class EtcdService {
  public:
   /// `access` is null where access control is off; else it outlives the service.
@@ -19,6 +22,10 @@ class EtcdService {
 
   /// It outlives the calls of `methods`.
   void AddMethods(GrpcMethods& methods);
+  /// Whether `path` is /version or /health.
+  static bool HasPage(std::string_view path);
+  /// /health waits up to two seconds for the leader. Requires: HasPage.
+  HttpResponse Page(const HttpRequest& request);
   /// Ends the watches.
   void Stop() { watches_.Stop(); }
 
@@ -28,17 +35,21 @@ class EtcdService {
   void Add(GrpcMethods& methods, const char* path, Request* (etcdcallpb::Call::*request_of)(),
            Response* (etcdcallpb::Reply::*response_of)());
   etcdserverpb::StatusResponse Describe() const;
+  bool AnswerAlarm(GrpcServerCall& client, const etcdserverpb::AlarmRequest& request) const;
   void AddSafePoint(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse& response) const;
 
   // These suspend.
   Result<etcdcallpb::Reply> Execute(const GrpcServerCall& client, etcdcallpb::Call& call);
   bool Renew(GrpcServerCall& client, const std::vector<etcdserverpb::LeaseKeepAliveRequest>& requests);
   Status LeaveCollectionToTidb(Deadline deadline) const;
+  bool IsHealthy();
 
   EtcdMember member_;
   const AccessControl* access_;
   EtcdWatchService watches_;
   CallFibers fibers_;
+  /// Anybody may ask for /health, so such requests take at most one place in the leader's queue at a time.
+  Mutex checking_health_;
 };
 
 }  // namespace orrery

@@ -112,8 +112,10 @@ Status TikvDoors::Open() {
     pd.service->AddMethods(pd.methods);
     GrpcDoorOptions options;
     options.connection.limits.message_bytes_max = kPdMessageBytesMax;
-    options.http = [&service = *pd.service, access = parts_.access](const HttpRequest& request) {
-      return GuardPage(access, request, [&] { return service.Page(request); });
+    options.http = [this, &service = *pd.service](const HttpRequest& request) {
+      return GuardPage(parts_.access, request, [&] {
+        return EtcdService::HasPage(request.path) ? etcd_->Page(request) : service.Page(request);
+      });
     };
     ORRERY_RETURN_IF_ERROR(OpenDoor(name, pd.methods, std::move(options)));
   }

@@ -305,6 +305,7 @@ constexpr PathRuleRow kGrpcRules[] = {
     {"/etcdserverpb.Lease/LeaseKeepAlive", kForAdmins},
     {"/etcdserverpb.Lease/LeaseTimeToLive", kForAdmins},
     {"/etcdserverpb.Lease/LeaseLeases", kForAdmins},
+    {"/etcdserverpb.Maintenance/Alarm", kForUsers},  // It changes nothing.
     {"/etcdserverpb.Maintenance/Status", kForUsers},
     {"/etcdserverpb.Watch/Watch", kForAdmins},
     {"/keyspacepb.Keyspace/LoadKeyspace", kForUsers},
@@ -349,6 +350,7 @@ constexpr PathRuleRow kPageRules[] = {
     {"/ready", kForAnybody},
     {"/", kForUsers},
     {"/status", kForUsers},
+    {"/version", kForUsers},
     {"/metrics", kForUsers},
     {"/config", kForAdmins},
     {"/debug/pprof/profile", kAuditedCall},

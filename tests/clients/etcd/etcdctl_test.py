@@ -2,6 +2,7 @@
 
 Usage: etcdctl_test.py ORRERY [TEST ...]
 """
+import http.client
 import json
 import os
 import signal
@@ -12,6 +13,17 @@ import unittest
 from etcd_rig import PATIENCE_SECONDS, grpc, must, orrery_cluster, pb, start, stop, wait_for
 
 ORRERY = sys.argv.pop(1)
+
+
+def page(client, path, method="GET"):
+    """The status and the text of an HTTP page."""
+    connection = http.client.HTTPConnection(client.address, timeout=PATIENCE_SECONDS)
+    try:
+        connection.request(method, path)
+        response = connection.getresponse()
+        return response.status, response.read().decode()
+    finally:
+        connection.close()
 
 
 class Etcdctl(unittest.TestCase):
@@ -66,6 +78,27 @@ class Etcdctl(unittest.TestCase):
         self.assertEqual(len(json.loads(self.ctl("endpoint", "status", "-w", "json"))), 3)
         self.ctl("endpoint", "health")
 
+    def test_what_clients_ask_when_they_connect(self):
+        # With URLs as endpoints, etcdctl sends a whole URL as :authority.
+        self.command[2] = ",".join(f"http://{client.address}" for client in self.cluster.clients.values())
+        for words in ([], ["--cluster"]):
+            members = json.loads(self.ctl("endpoint", "status", "-w", "json", *words))
+            self.assertEqual([member["Status"]["version"] for member in members], ["3.4.31"] * 3)
+        self.assertEqual([self.ctl("alarm", verb) for verb in ("list", "disarm")], ["", ""])
+        for client in self.cluster.clients.values():
+            self.assertEqual(page(client, "/version"), (200, '{"etcdserver":"3.4.31","etcdcluster":"3.4.0"}'))
+            wait_for("it is healthy", PATIENCE_SECONDS, lambda one=client: page(one, "/health") == (200, '{"health":"true"}'))
+        self.assertEqual([page(client, path, "POST")[0] for path in ("/health", "/v3/kv/range")], [405, 404])
+        self.assertEqual(client.call("Alarm", action="ACTIVATE", alarm="NOSPACE")[0], "UNIMPLEMENTED")
+        self.assertEqual(list(client.call("Alarm", action="DEACTIVATE", alarm="NOSPACE").alarms), [])
+
+    def test_a_full_quota_raises_no_alarm(self):
+        client = self.cluster.clients[1]
+        answers = [client.call("Put", key=b"%d" % n, value=bytes(2**20)) for n in range(16)]
+        self.assertEqual(answers[-1], ("RESOURCE_EXHAUSTED", "etcdserver: mvcc: database space exceeded"))
+        self.assertEqual(self.ctl("alarm", "list"), "")
+        self.assertEqual(self.ctl("put", "small", "fits"), "OK\n")
+
     def test_lock_and_election_hold_while_leaders_die(self):
         holders = [self.begin("holder", "lock", "--ttl", 60, "mutex"), self.begin("elected", "elect", "office", "first")]
         self.await_text(holders[0][1], "mutex/")
@@ -118,11 +151,13 @@ class Etcdctl(unittest.TestCase):
         self.assertEqual(len(next(responses).events), 1)
         for store in (2, 3):
             self.cluster.stop(store, kill=True)
+        self.assertEqual(page(client, "/health"), (503, '{"health":"false"}'))  # It may still believe in a leader.
         with self.assertRaises(grpc.RpcError) as ended:
             next(responses)
         self.assertEqual(ended.exception.details(), "etcdserver: no leader")
         self.assertEqual(client.call("Range", key=b"k", serializable=True).kvs[0].value, b"v")
         self.assertEqual(client.call("Range", key=b"k"), ("UNAVAILABLE", "etcdserver: request timed out"))
+        self.assertEqual([page(client, path)[0] for path in ("/health", "/version")], [503, 200])
 
 
 if __name__ == "__main__":

@@ -31,6 +31,7 @@ std::map<std::string, std::string> ExemptPdMethods() {
       {"/resource_manager.ResourceManager/AddResourceGroup", "it is refused"},
       {"/resource_manager.ResourceManager/ModifyResourceGroup", "it is refused"},
       {"/resource_manager.ResourceManager/DeleteResourceGroup", "it is refused"},
+      {"/etcdserverpb.Maintenance/Alarm", "it lists no alarm, or is refused"},
       {"/etcdserverpb.Maintenance/Status", "it describes one member, and changes nothing"},
       {"/grpc.health.v1.Health/Check", "it says only whether the process is stopping"},
       {"/grpc.health.v1.Health/Watch", "it says only whether the process is stopping"},
