@@ -320,6 +320,24 @@ CLI::App* AddLocationCommand(CLI::App& noun, BackupArguments& arguments, const c
   return command;
 }
 
+/// Without `needs_keys`, the keys are only those of the default cluster file, and a plain location also opens for a
+/// user who cannot get them. Blocks.
+Result<std::unique_ptr<backup::ObjectStore>> OpenExisting(const backup::LocationOptions& location,
+                                                          backup::LocationUse use, bool needs_keys) {
+  if (use != backup::LocationUse::kRead) {
+    // Reading first: a mistyped directory is not created.
+    ORRERY_RETURN_IF_ERROR(backup::OpenBareLocation(location, backup::LocationUse::kRead).status());
+  }
+  Result<std::unique_ptr<backup::ObjectStore>> opened = OpenSource(location, use);
+  if (opened.ok() || needs_keys || location.keys.empty()) return opened;
+  backup::LocationOptions keyless = location;
+  keyless.keys = {};
+  Result<std::unique_ptr<backup::ObjectStore>> plain = OpenSource(keyless, use);
+  if (!plain.ok()) return opened;
+  ORRERY_RETURN_IF_ERROR(CheckAuthenticated(**plain, location));
+  return plain;
+}
+
 using LocalCommand = Status (*)(Runtime&, Repository&, const BackupArguments&);
 
 /// A command that needs no cluster.
@@ -330,29 +348,20 @@ void RunLocally(CLI::App& command, const BackupArgumentsPtr& arguments, Action& 
           "-o,--output", [arguments](const std::string& format) { arguments->session.json = format == "json"; },
           "table or json")
       ->check(CLI::IsMember({"table", "json"}));
-  const CLI::Option* config = command.add_option("-c,--config", arguments->session.config_path,
-                                                 "Take the master keys that this cluster file names");
+  arguments->session.config_path = DefaultClusterFile();
+  const CLI::Option* config =
+      command.add_option("-c,--config", arguments->session.config_path,
+                         "Take the master keys that this cluster file names (default: ORRERY_CONFIG)");
   AddAllowPlainFlag(command, arguments->location);
   command.callback([arguments, config, &action, use, function] {
     action = [arguments, config, use, function] {
+      const bool needs_keys = !config->empty() || !arguments->location.keys.empty();
       // Earlier releases ignored the file, so it need not exist.
-      if (!config->empty()) {
-        arguments->location =
-            WithKeysOf(LoadClusterFile(arguments->session.config_path).value_or({}), arguments->location);
-      } else if (!arguments->location.keys.empty()) {
-        // The keys are given, so the file only says whether a plain location is refused.
-        arguments->location = WithKeysOf(LoadClusterFile(DefaultClusterFile()).value_or({}), arguments->location);
-      }
+      arguments->location =
+          WithKeysOf(LoadClusterFile(arguments->session.config_path).value_or({}), arguments->location);
       return RunWithoutCluster([&](Runtime& runtime) -> Status {
-        // Reading first: a mistyped directory is not created.
-        ORRERY_ASSIGN_OR_RETURN(auto store, OffLoop(runtime, [&] {
-                                  if (use != backup::LocationUse::kRead) {
-                                    auto readable =
-                                        backup::OpenBareLocation(arguments->location, backup::LocationUse::kRead);
-                                    if (!readable.ok()) return readable;
-                                  }
-                                  return OpenSource(arguments->location, use);
-                                }));
+        ORRERY_ASSIGN_OR_RETURN(auto store,
+                                OffLoop(runtime, [&] { return OpenExisting(arguments->location, use, needs_keys); }));
         Repository repository(*store);
         return function(runtime, repository, *arguments);
       });
@@ -400,6 +409,7 @@ void AddFollow(CLI::App& noun, const BackupArgumentsPtr& arguments, Action& acti
       throw CLI::ValidationError("--hold", "must be at least twice --interval");
     }
     arguments->follows = true;
+    arguments->session.runs_until_stopped = true;
     action = [arguments] { return RunOnCluster(*arguments); };
   });
 }

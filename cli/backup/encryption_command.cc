@@ -9,10 +9,12 @@
 #include "cli/common/output.h"
 #include "cli/serve/shard_folders.h"
 #include "client/backup/encrypted_store.h"
+#include "client/backup/repository.h"
 #include "runtime/base/escape.h"
 #include "runtime/base/hex.h"
 #include "runtime/real/os_encryption.h"
 #include "runtime/real/owner_guard.h"
+#include "storage/store_ident.h"
 
 namespace orrery::cli {
 namespace {
@@ -20,11 +22,24 @@ namespace {
 struct EncryptionArguments {
   std::vector<std::string> places;
   backup::LocationOptions location;
-  std::string config_path;  ///< Empty: none.
+  std::string config_path;  ///< Empty: the default file, which need not exist.
 };
 
 /// Says what has become of a place that has a key record.
 using PlaceAction = std::function<Result<std::string>(const backup::LocationOptions&, ByteView record)>;
+
+/// Says what a place without a key record is.
+Status ExplainMissingRecord(const std::filesystem::path& path, backup::ObjectStore& store) {
+  const auto has = [&path](const char* name) {
+    std::error_code absent;
+    return std::filesystem::exists(path / name, absent);
+  };
+  ORRERY_ASSIGN_OR_RETURN(const auto backups, backup::Repository(store).List());
+  if (has(kStoreIdentFile) || !backups.empty()) return {StatusCode::kWrongTarget, "it is not encrypted"};
+  std::string message = "it is not the data directory of a store or an embedded database, and holds no backup";
+  if (has("cluster.toml")) message += ". It holds a cluster file: name the directory of each store, such as store-1";
+  return {StatusCode::kWrongTarget, message};
+}
 
 Result<std::string> ActOn(const backup::LocationOptions& place, const PlaceAction& act) {
   ORRERY_ASSIGN_OR_RETURN(auto store, backup::OpenBareLocation(place, backup::LocationUse::kRead));
@@ -32,8 +47,8 @@ Result<std::string> ActOn(const backup::LocationOptions& place, const PlaceActio
   if (record.code() == StatusCode::kNotFound) {
     // Each kind of place can tell whether it has lost one.
     ORRERY_RETURN_IF_ERROR(encryption::CheckKeys(place.location, {}));
-    ORRERY_RETURN_IF_ERROR(backup::UnlockStore(std::move(store), {}).status());
-    return Status(StatusCode::kWrongTarget, "it is not encrypted");
+    ORRERY_ASSIGN_OR_RETURN(const auto plain, backup::UnlockStore(std::move(store), {}));
+    return ExplainMissingRecord(place.location, *plain);
   }
   ORRERY_RETURN_IF_ERROR(record.status());
   return act(place, *record);
@@ -80,6 +95,8 @@ Result<encryption::Options> KeysToRotateWith(const EncryptionArguments& argument
   if (source.empty() && !arguments.config_path.empty()) {
     ORRERY_ASSIGN_OR_RETURN(const ClusterConfig cluster, LoadClusterFile(arguments.config_path));
     source = cluster.master_keys;
+  } else if (source.empty()) {
+    source = LoadClusterFile(DefaultClusterFile()).value_or({}).master_keys;
   }
   if (!source.empty()) return encryption::LoadKeys(source);
   return Status(StatusCode::kInvalidArgument, "give --key-file, --key-command, or a --config with [encryption]");
@@ -109,7 +126,8 @@ void AddEncryptionCommands(CLI::App& app, Action& action) {
   }
   AddS3Flags(*status, arguments->location);
   AddLocationFlags(*rotate, arguments->location);
-  rotate->add_option("-c,--config", arguments->config_path, "Take the keys that this cluster file names");
+  rotate->add_option("-c,--config", arguments->config_path,
+                     "Take the keys that this cluster file names (default: ORRERY_CONFIG)");
   status->callback([arguments, &action] { action = [arguments] { return ActOnEach(*arguments, TellMasterKey); }; });
   rotate->callback([arguments, &action] { action = [arguments] { return RotateAll(*arguments); }; });
 }

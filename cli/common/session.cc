@@ -213,7 +213,8 @@ int RunSession(const SessionOptions& options, const std::function<Status(Session
   if (!process.ok()) return Complain(process.status());
   const Status status =
       (*process)->RunFiber([&](Runtime& runtime) { return RunBody(runtime, *cluster, options, body); });
-  const int code = status.ok() ? kExitOk : Explain(status, **process);
+  const bool is_stopped = status.code() == StatusCode::kCancelled && (*process)->stop_requested();
+  const int code = status.ok() || (is_stopped && options.runs_until_stopped) ? kExitOk : Explain(status, **process);
   // Its end waits for name lookups under way, however long the name servers are silent.
   DestroyWithin(kEndPatience, std::move(process).value());
   return code;

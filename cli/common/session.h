@@ -27,6 +27,7 @@ struct SessionOptions {
   std::vector<std::string> endpoints = {};  ///< Not empty: there is no cluster file.
   std::string certificates = {};            ///< With `endpoints`, as cluster_tls.directory; empty: no TLS.
   std::string keyspace = {};                ///< Empty: the default one.
+  bool runs_until_stopped = false;          ///< The command has no other end, so SIGINT and SIGTERM mean success.
 
   Duration timeout() const { return Duration(static_cast<int64_t>(timeout_seconds * 1e9)); }
 };

@@ -110,7 +110,29 @@ class Stores(EncryptionCase):
     def test_dev_takes_a_key_file_and_insists_on_it(self):
         with DevCluster(self.folder / "dev", 1, ORRERY, self.with_key) as cluster:
             self.assertIn("master key", self.tool("encryption", "status", cluster.data(1)))
+        for words in (["status"], ["rotate", *self.with_key]):
+            self.fails(REFUSED, "name the directory of each store", "encryption", *words, cluster.folder)
+        self.fails(REFUSED, "not the data directory of a store", "encryption", "status", cluster.data(1) / "engine")
         self.fails(USAGE, "--key-file", "dev", "--dir", cluster.folder, "--key-file", self.new_key("other"))
+
+    def test_the_environment_names_the_cluster_file_with_the_keys(self):
+        def run(*words):
+            return capture([ORRERY, *words], 120, env=os.environ | {"ORRERY_CONFIG": str(cluster.config)})
+
+        cluster = self.cluster_of(1, self.settings)
+        self.back_up(cluster)
+        for words in (["backup", "list"], ["backup", "verify"], ["backup", "prune", "--keep", 1], ["encryption", "rotate"]):
+            done = run(*words, self.location)
+            self.assertEqual((done.exit_code, done.errors), (0, ""), words)
+        # Whoever cannot get the keys still reads a plain location.
+        plain = self.folder / "plain"
+        self.tool("backup", "create", plain, "--endpoints", cluster.tables[1]["address"])
+        self.fails(REFUSED, "not encrypted", "encryption", "status", plain)
+        self.keys.unlink()
+        self.assertEqual([run("backup", "verify", place).exit_code for place in (plain, self.location)], [0, USAGE])
+        cluster.settings += "allow_plain = false\n"
+        cluster.write_config()
+        self.assertEqual(run("backup", "verify", plain).exit_code, REFUSED)
 
     def test_a_follower_ends_when_its_location_is_replaced(self):
         cluster = self.cluster_of(1, self.settings)
