@@ -239,6 +239,7 @@ void AddWatchCommand(CLI::App& app, Action& action) {
       ->capture_default_str();
   watch->footer("See docs/use/change-feed.md.");
   watch->callback([arguments, &action] {
+    arguments->session.runs_until_stopped = arguments->until.empty();
     action = [arguments] {
       return RunSession(arguments->session, [&](Session& session) { return RunWatch(session, *arguments); });
     };

@@ -11,7 +11,7 @@ import textwrap
 import time
 import zoneinfo
 
-from backup_case import ABSENT, REFUSED, STORAGE, USAGE
+from backup_case import ABSENT, REFUSED, STORAGE, UNAVAILABLE, USAGE
 from cluster_case import ORRERY, main
 from clusters import DevCluster
 from common import ROOT, capture, must, start, stop
@@ -89,10 +89,31 @@ class Watching(FeedCase):
         saved.write_text("")
         self.refused(cluster, USAGE, "holds no cursor", "watch", "--cursor-file", saved)
         saved.write_text(cursor + "\n")
-        self.until("the safe point passes the cursor", lambda: cluster.ctl_text("gc", "set") and
-                   capture([ORRERY, "watch", "--cursor", cursor, "--until", "now", "-c", cluster.config]).exit_code)
+        for line in ("put k 1", "put k 2", "del k"):
+            self.transact(cluster, line)
+
+        def is_refused():
+            """Until its region has learnt the safe point, a feed behind it must still be complete."""
+            cluster.ctl_text("gc", "set")
+            done = capture([ORRERY, "watch", "--from", timestamp, "--until", "now", "-c", cluster.config])
+            if done.exit_code == 0:
+                self.assertEqual(changes(map(json.loads, done.output.splitlines()), "value"),
+                                 [("put", "k", "1"), ("put", "k", "2"), ("delete", "k", None)])
+            return done.exit_code
+
+        self.until("the safe point passes the cursor", is_refused)
+        self.refused(cluster, REFUSED, "behind the GC safe point", "watch", "--from", timestamp)
         self.refused(cluster, REFUSED, "behind the GC safe point", "watch", "--cursor-file", saved)
         self.assertEqual(saved.read_text(), cursor + "\n")
+
+    def test_a_signal_is_a_clean_end_unless_it_cuts_an_interval_short(self):
+        cluster = self.cluster_of(1)
+        for name, number, words, code in (("terminated", signal.SIGTERM, [], 0), ("interrupted", signal.SIGINT, [], 0),
+                                          ("cut", signal.SIGTERM, ["--until", "2200-01-01 00:00 UTC"], UNAVAILABLE)):
+            watcher = self.background(name, ORRERY, "watch", "-c", cluster.config, *words)
+            self.until("it follows", lambda output=name: self.lines(output))
+            watcher.send_signal(number)
+            self.assertEqual((watcher.wait(120), bool(self.lines(f"{name}.errors"))), (code, code != 0), name)
 
     def test_a_hold_is_renewed_while_nobody_reads_the_output(self):
         cluster = self.cluster_of(1)
@@ -193,7 +214,7 @@ class Restoring(FeedCase):
         follower.kill()
         follower.wait()
         write("caught-up")
-        stop(self.follow(cluster))
+        self.assertEqual(stop(self.follow(cluster), patience=120), 0)
         write("lost")
         cluster.ctl_text("gc", "remove", "--service", cluster.ctl("gc", "list")["services"][0]["service"])
         self.follow(cluster)
