@@ -3,11 +3,13 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <charconv>
 #include <map>
 #include <nlohmann/json.hpp>
 
 #include "api/keys.h"
 #include "api/traffic_api.h"
+#include "cli/common/checks.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
 #include "cli/common/pd_session.h"
@@ -34,7 +36,7 @@ struct HotArguments {
   std::string key;
   std::string kind = "raw";
   uint32_t database = 0;
-  uint32_t keyspace = 0;
+  uint32_t keyspace = 0;  ///< If it was given by number. A name goes to `session`.
   uint32_t per_second = 0;
 };
 
@@ -152,12 +154,12 @@ Status ListHot(Session& session, const HotArguments& arguments) {
 
 /// Tells every store. One that is not reached may lead the key's region next.
 Status SetLimit(Session& session, const HotArguments& arguments, uint32_t per_second) {
-  if (arguments.kind == "redis" && arguments.keyspace != 0) {
+  const uint32_t keyspace = arguments.session.keyspace.empty() ? arguments.keyspace : session.keyspace.id;
+  if (arguments.kind == "redis" && keyspace != 0) {
     return Status(StatusCode::kInvalidArgument, "--keyspace: Redis keys are always in keyspace 0");
   }
   ORRERY_ASSIGN_OR_RETURN(const std::vector<StoreId> stores, StoresOf(session));
-  const DataKey key{
-      .kind = arguments.kind, .key = arguments.key, .database = arguments.database, .keyspace = arguments.keyspace};
+  const DataKey key{.kind = arguments.kind, .key = arguments.key, .database = arguments.database, .keyspace = keyspace};
   const Bytes request = EncodeKeyLimit({.row_key = key.Row(), .per_second = per_second});
   const std::vector<Result<Bytes>> answers = AskAll(session, stores, TrafficMethod::kLimit, request);
   for (size_t i = 0; i < stores.size(); ++i) {
@@ -181,13 +183,28 @@ CLI::App* AddVerb(CLI::App& noun, Action& action, const std::shared_ptr<HotArgum
   return verb;
 }
 
+/// Digits are a number, as in `orrery inspect`. A number also reaches the limits of a keyspace that was deleted.
+void ChooseKeyspace(const std::string& word, HotArguments& arguments) {
+  if (word.find_first_not_of("0123456789") != std::string::npos) {
+    arguments.session.keyspace = word;
+    return;
+  }
+  const bool is_parsed = std::from_chars(word.data(), word.data() + word.size(), arguments.keyspace).ec == std::errc();
+  if (!is_parsed || arguments.keyspace > kKeyspaceMax) {
+    throw CLI::ValidationError("--keyspace", fmt::format("{} is not a number from 0 to {}", word, kKeyspaceMax));
+  }
+}
+
 void AddKeyOptions(CLI::App& command, HotArguments& arguments) {
   command.add_option("key", arguments.key, "The key")->required();
   command.add_option("--kind", arguments.kind, "The kind of key")
       ->check(CLI::IsMember({"raw", "txn", "redis"}))
       ->capture_default_str();
-  command.add_option("--keyspace", arguments.keyspace, "Keyspace id, as in ctl keyspace list")
-      ->check(CLI::Range(0u, kKeyspaceMax));
+  command
+      .add_option_function<std::string>(
+          "--keyspace", [&arguments](const std::string& word) { ChooseKeyspace(word, arguments); },
+          "Its name or number (default: DEFAULT)")
+      ->check(NotEmptyCheck());
   command.add_option("--database", arguments.database, "Redis database number")
       ->check(CLI::Range(0u, kRedisDatabases - 1));
 }

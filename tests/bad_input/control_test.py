@@ -72,6 +72,15 @@ class Control(Cluster):
         # Those that hold the driver.
         self.no(REFUSED, ["store 9 is not a member; members are 1, 2, 3"], "member", "remove", "--store", 9)
         self.no(ABSENT, ["store 9 is not known"], "member", "add", "--store", 9)
+        # A hot key's keyspace is a name or a number.
+        self.no(USAGE, ["no keyspace nobody"], "hot", "limit", "k", 5, "--keyspace", "nobody")
+        self.no(USAGE, ["16777216 is not a number from 0"], "hot", "limit", "k", 5, "--keyspace", 2**24)
+        number = next(row["number"] for row in self.rows("keyspace", "create", "tenant") if row["keyspace"] == "tenant")
+        self.no(USAGE, ["Redis keys are always in keyspace 0"], "hot", "limit", "k", 5, "--kind", "redis", "--keyspace", "tenant")
+        self.ctl("hot", "limit", "k", 5, "--keyspace", "tenant")
+        self.assertEqual([row["keyspace"] for row in self.rows("hot", "list")["limits"]], [number])
+        self.ctl("hot", "free", "k", "--keyspace", number)
+        self.assertEqual(self.rows("hot", "list")["limits"], [])
         # Old versions.
         self.no(USAGE, ["lies in the future"], "gc", "set", "--safe-point", 2**62)
         self.no(USAGE, ['"soon" is neither a timestamp nor "now"'], "gc", "set", "--safe-point", "soon")
