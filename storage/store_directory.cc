@@ -42,7 +42,7 @@ Result<StoreIdent> OpenIdent(Runtime& runtime, const StoreDirectoryOptions& opti
                   "the data directory is empty: if its disk is merely not mounted, mount it; "
                   "if store " +
                       ToString(options.store) +
-                      " is new or its disk is lost, start it as new and add it to the cluster");
+                      " is new or its disk is lost, start it with --new and add it to the cluster");
   }
   wanted.incarnation = DrawIncarnation(runtime);
   ORRERY_RETURN_IF_ERROR(WriteStoreIdent(runtime.disk, wanted));

@@ -1,5 +1,7 @@
 #include "storage/store_ident.h"
 
+#include <fmt/core.h>
+
 #include "runtime/disk.h"
 #include "storage/recovery_mark.h"
 
@@ -14,7 +16,7 @@ constexpr std::string_view kWhat = "store identity file";
 
 std::string Describe(const StoreIdent& ident) {
   std::string text = "cluster \"" + Printable(ident.cluster) + "\" store " + ToString(ident.store);
-  if (ident.incarnation.valid()) text += " incarnation " + ToString(ident.incarnation);
+  if (ident.incarnation.valid()) text += fmt::format(" incarnation {:016x}", ident.incarnation.value());
   return text;
 }
 

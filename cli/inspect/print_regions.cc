@@ -70,6 +70,7 @@ nlohmann::json ReplicaJson(const Replica& replica) {
     json["peers"].push_back({{"id", member.peer.value()},
                              {"store", member.address.life.store.value()},
                              {"incarnation", member.address.life.incarnation.value()},
+                             {"incarnation_hex", fmt::format("{:016x}", member.address.life.incarnation.value())},
                              {"role", raft::MemberRoleName(member.role)}});
   }
   json["merge"] = MergeRoleName(replica.merge.role);

@@ -59,14 +59,16 @@ Status AddStore(const StoreIdent& ident, EngineReader& engine, nlohmann::json& j
   ORRERY_RETURN_IF_ERROR(store.FirstDamage());
   const bool has_pd = store.Find(kPdRegion).ok();
   const size_t regions = store.replicas.size() - (has_pd ? 1 : 0);
+  const std::string incarnation = fmt::format("{:016x}", ident.incarnation.value());
   json.update({{"cluster", ident.cluster},
                {"store", ident.store.value()},
                {"incarnation", ident.incarnation.value()},
+               {"incarnation_hex", incarnation},
                {"format", ident.format},
                {"regions", regions},
                {"has_pd", has_pd}});
-  text += fmt::format("store {} of cluster {}, incarnation {}, format {}\nregions: {}{}\n", ident.store.value(),
-                      Printable(ident.cluster), ident.incarnation.value(), ident.format, regions,
+  text += fmt::format("store {} of cluster {}, incarnation {}, prepared for cluster version {}\nregions: {}{}\n",
+                      ident.store.value(), Printable(ident.cluster), incarnation, ident.format, regions,
                       has_pd ? ", and the placement driver" : "");
   return Status::Ok();
 }

@@ -175,8 +175,8 @@ class Refused(Cluster):
         # An empty one without --new; none is made.
         os.makedirs(self.path("empty"))
         for folder in ("empty", "absent"):
-            self.start_refused(REFUSED, [self.path(folder), "the data directory is empty", "store 3"], "-c", self.config,
-                               "--id", 3, "--data-dir", self.path(folder))
+            self.start_refused(REFUSED, [self.path(folder), "the data directory is empty", "store 3", "--new"],
+                               "-c", self.config, "--id", 3, "--data-dir", self.path(folder))
         self.start_refused(STORAGE, [self.write("file", "x"), "Not a directory"], "-c", self.config, "--id", 3,
                            "--data-dir", self.path("file"))
         # What was refused has changed nothing.

@@ -196,6 +196,13 @@ class Reading(InspectCase):
         self.assertEqual(dict(Originals.pairs), PAIRS | {b"lasting": b"a day", b"newest": b"only in the WAL"})
         self.assertEqual(pairs_of(self.lines("scan")), Originals.pairs)
 
+    def test_the_identity_is_shown_as_other_commands_show_it(self):
+        self.copy()
+        stats = self.answer("stats")
+        incarnation = f"{stats['incarnation']:016x}"
+        self.assertIn(f"incarnation {incarnation}, prepared for cluster version {stats['format']}\n", self.inspect("stats").output)
+        self.assertEqual([stats["incarnation_hex"], self.answer("regions")[0]["peers"][0]["incarnation_hex"]], [incarnation] * 2)
+
     def test_scans_across_regions(self):
         self.copy()
         middle = [pair for pair in Originals.pairs if b"key0490" <= pair[0] < b"key1010"]
