@@ -1,8 +1,21 @@
 #include "pd/coordinator.h"
 
+#include <optional>
+
 #include "pd/operator_safety.h"
 
 namespace orrery {
+namespace {
+
+/// Whether the step gives a replica or a vote to a store that drains, was removed or has lost its disk.
+bool ReliesOnLeavingStore(const Step& step, const ClusterView& view) {
+  if (step.kind != Step::Kind::kAddLearner && step.kind != Step::Kind::kPromote) return false;
+  const auto store = view.stores().find(step.store.store);
+  return store == view.stores().end() || store->second.record.life != step.store ||
+         store->second.record.state != StoreState::kUp;
+}
+
+}  // namespace
 
 Coordinator::Coordinator(const PdState& state, Instant now) : view_(state) {
   view_.Advance(now);
@@ -18,7 +31,13 @@ Result<std::optional<Instruction>> Coordinator::HearRegion(RegionReport report, 
   });
   ORRERY_RETURN_IF_ERROR(view_.HearRegion(std::move(report)));
   for (const RegionId gone : absorbed) operators_.Cancel(gone, "the region was merged", now).IgnoreError();
-  return operators_.Hear(*view_.regions().Find(region), now);
+  std::optional<Instruction> next = operators_.Hear(*view_.regions().Find(region), now);
+  // The next plan would cancel the operator too, but by then a store that no longer runs might have a vote.
+  if (next && ReliesOnLeavingStore(next->step, view_)) {
+    operators_.Cancel(region, "store " + ToString(next->step.store.store) + " is no longer in use", now).IgnoreError();
+    next.reset();
+  }
+  return next;
 }
 
 Result<OperatorId> Coordinator::Start(Operator what, Instant now) {

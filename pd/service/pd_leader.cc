@@ -40,6 +40,16 @@ void NoteFinished(Runtime& runtime, const Operator& what) {
              ToString(what.steps));
 }
 
+/// A later leader may remove a store on which the log shows no replica. With fewer than three voters, a region would
+/// not survive that if the replica had a vote. The region is told again when it next reports.
+bool AwaitsRecord(const std::optional<Instruction>& instruction, const Region& region, const PdState& state) {
+  constexpr size_t kVotersWithSpare = 3;
+  if (!instruction || instruction->step.kind != Step::Kind::kPromote) return false;
+  if (VotingStores(region).size() >= kVotersWithSpare) return false;
+  const Region* recorded = state.regions().Find(region.id);
+  return recorded == nullptr || recorded->MemberOn(instruction->step.store.store) == nullptr;
+}
+
 }  // namespace
 
 StoreCondition ConditionOf(const StoreView& store, const PdConfig& config) {
@@ -292,6 +302,7 @@ Result<std::optional<Instruction>> PdLeader::Hear(RegionReport report) {
   const Region region = report.region;
   Result<std::optional<Instruction>> instruction = coordinator_->HearRegion(std::move(report), runtime_.clock.Now());
   if (instruction.ok()) RecordRegion(region);
+  if (instruction.ok() && AwaitsRecord(*instruction, region, state_of_())) instruction->reset();
   if (operators.ended(Operators::End::kFinished) > finished) {
     NoteFinished(runtime_, operators.history().back().course.what);
   }

@@ -3,6 +3,8 @@
 #include <doctest/doctest.h>
 
 #include <memory>
+#include <optional>
+#include <string>
 #include <utility>
 
 #include "runtime/fiber/domain.h"
@@ -50,6 +52,30 @@ class LedDriver final : public Node, private Leadership {
         .id = RegionId(1000), .epoch = {.version = 9, .conf_version = conf_version}, .members = {VoterOn(store)}};
     CHECK(leader.Hear(RegionReport{.region = region, .leader = PeerId(store)}).ok());
     Sleep();
+  }
+
+  /// Asks for the region to move from store 1 to store 3. The learner is added, which nobody has reported yet.
+  void BeginMove() {
+    for (const uint64_t store : {1, 2, 3}) {
+      CHECK(Register(store, 0).ok());
+      constexpr uint64_t kDiskBytes = uint64_t{100} << 30;
+      const StoreReport report{.life = VoterOn(store).life, .capacity_bytes = kDiskBytes, .free_bytes = kDiskBytes};
+      CHECK(leader.Hear(report).ok());
+    }
+    ReportRegionOn(1, 1);
+    const RegionWish move{
+        .kind = RegionWish::Kind::kMove, .region = RegionId(1000), .from = StoreId(1), .to = StoreId(3), .keys = {}};
+    CHECK(leader.ChangeRegion(move).status().ToString() == "OK");
+    ReportRegionOn(1, 1);
+  }
+  /// Reports that this learner has caught up. Returns what the region is told to do.
+  std::string ReportLearner() {
+    Region region{
+        .id = RegionId(1000), .epoch = {.version = 9, .conf_version = 2}, .members = {VoterOn(1), VoterOn(3)}};
+    region.members.back().learner = true;
+    const std::optional<Instruction> next = leader.Hear(RegionReport{.region = region, .leader = PeerId(1)}).value();
+    Sleep();
+    return next ? ToString(next->step) : "";
   }
 
   /// Sends `request` ten times while the log is stalled. Returns how many commands were proposed.
@@ -137,6 +163,27 @@ TEST_CASE("PdLeader: a drained store can be removed although the log refused the
     driver.log_is_full = false;
     CHECK(driver.state.regions().Find(RegionId(1000))->MemberOn(drained) != nullptr);
     CHECK(driver.leader.RemoveStore(drained).ToString() == "OK");
+  });
+}
+
+TEST_CASE("PdLeader: a learner gets no vote if its store was removed before the region reported it") {
+  LeadDriver([](LedDriver& driver) {
+    driver.BeginMove();
+    CHECK(driver.leader.DrainStore(StoreId(3)).ok());
+    CHECK(driver.leader.RemoveStore(StoreId(3)).ToString() == "OK");
+    CHECK(driver.ReportLearner().empty());
+    CHECK(driver.ReportLearner().empty());
+  });
+}
+
+TEST_CASE("PdLeader: a region without a spare voter promotes a learner only once the log has it") {
+  LeadDriver([](LedDriver& driver) {
+    driver.BeginMove();
+    driver.log_is_full = true;
+    CHECK(driver.ReportLearner().empty());
+    driver.log_is_full = false;
+    CHECK(driver.ReportLearner().empty());
+    CHECK(driver.ReportLearner() == "promote store 3");
   });
 }
 
