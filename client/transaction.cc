@@ -4,6 +4,7 @@
 
 #include "api/txn_value.h"
 #include "client/pd_client.h"
+#include "client/txn/lock_life.h"
 #include "runtime/base/check_range.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
@@ -233,12 +234,16 @@ Status Transaction::LockKeys(const std::vector<Bytes>& keys, Deadline deadline) 
   return Status::Ok();
 }
 
+Duration LockLifeAtCommit(Duration configured) {
+  return TunableDuration("timeout.client.lock_life", configured, milliseconds(20)).Get();
+}
+
 CommitPlan Transaction::Plan() const {
   CommitPlan plan{.start = start(),
                   .primary = primary_,
                   .async_commit = options_.async_commit,
                   .one_phase = options_.one_phase,
-                  .lock_life = TunableDuration("timeout.client.lock_life", options_.lock_life, milliseconds(20)).Get(),
+                  .lock_life = LockLifeAtCommit(options_.lock_life),
                   .began = began_,
                   .frees_space = frees_space_,
                   .reserves = reserves_,

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "client/transaction.h"
+#include "client/txn/lock_life.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/span_set.h"
 #include "runtime/clock.h"
@@ -68,6 +69,7 @@ Status FeedWorkload::WriteErasable(Step& step) {
   erasable_.Begin(generation, key, value, transaction->start());
   LateCopies& copies = late_writes_.try_emplace(key, step.client).first->second;
   copies.OnSending(step.client);
+  audit().CommitsWithTtl(audited, LockLifeAtCommit(usual.lock_life));
   const Result<Timestamp> commit = transaction->Commit(step.deadline);
   if (commit.ok()) {
     copies.OnAnswered(step.client);

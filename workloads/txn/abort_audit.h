@@ -1,6 +1,5 @@
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <map>
 #include <string>
@@ -20,7 +19,7 @@ namespace orrery {
 ///   write conflict  another transaction may have committed to one of its keys after it started; or it has several
 ///                   keys and yielded to a younger transaction on one of them
 ///   deadlock        it is pessimistic, and so is another that may have held one of its keys meanwhile
-///   rolled back     it was older than its lock TTL, as last extended, or than the retention
+///   rolled back     it was older than its lock TTL as of its commit, or than the retention
 ///   already exists  another transaction may have committed to one of its keys
 ///   too old         it was older than the retention
 ///
@@ -41,8 +40,8 @@ class AbortAudit {
   void Started(Id id, Timestamp start) { txns_.at(id).start = start; }
   /// It reads as of an earlier timestamp than its start.
   void ReadsAt(Id id, Timestamp at) { txns_.at(id).reads_at = at; }
-  /// None of its locks can have expired before it was `ttl` old.
-  void Extended(Id id, Duration ttl) { txns_.at(id).plan.lock_ttl = std::max(txns_.at(id).plan.lock_ttl, ttl); }
+  /// It begins to commit, and none of its locks can expire before it is `ttl` old. That replaces the TTL of its plan.
+  void CommitsWithTtl(Id id, Duration ttl) { txns_.at(id).plan.lock_ttl = ttl; }
   void Committed(Id id, Timestamp commit);
   /// kCancelled: the workload itself has caused the abort. `lacks_space`: WorkloadClient::LacksSpace.
   void Failed(Id id, const Status& status, TransactionFailure failure, bool lacks_space = false);

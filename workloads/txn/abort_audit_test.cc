@@ -70,14 +70,16 @@ TEST_CASE("Abort audit: a rollback needs the lock TTL to pass, and a refused rea
   CHECK(ended_by(6000, Failure::kNone, StatusCode::kInvalidArgument).empty());
 }
 
-TEST_CASE("Abort audit: a lock that was extended does not expire at its first TTL") {
-  for (const uint64_t next_ms : {2499, 2500}) {
-    Audited a;
-    const AbortAudit::Id id = a.Start(1000, {"x"});
-    a.audit.Extended(id, milliseconds(1500));
-    a.Abort(id, Failure::kRolledBack);
-    a.Start(next_ms, {});
-    CHECK(a.Needless() == (next_ms < 2500 ? "rolled-back" : ""));
+TEST_CASE("Abort audit: a lock expires at the TTL of its commit, whether that is longer or shorter than planned") {
+  for (const uint64_t ttl_ms : {80, 1500}) {
+    for (const uint64_t age_ms : {ttl_ms - 1, ttl_ms}) {
+      Audited a;
+      const AbortAudit::Id id = a.Start(1000, {"x"});
+      a.audit.CommitsWithTtl(id, milliseconds(ttl_ms));
+      a.Abort(id, Failure::kRolledBack);
+      a.Start(1000 + age_ms, {});
+      CHECK(a.Needless() == (age_ms < ttl_ms ? "rolled-back" : ""));
+    }
   }
 }
 

@@ -3,6 +3,8 @@
 #include <memory>
 #include <utility>
 
+#include "client/txn/lock_life.h"
+
 namespace orrery {
 
 Status CommitAudited(WorkloadClient& client, TransactionClient& transactions, AbortAudit& audit,
@@ -13,6 +15,7 @@ Status CommitAudited(WorkloadClient& client, TransactionClient& transactions, Ab
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<Transaction> txn, transactions.Begin(options, deadline));
   audit.Started(id, txn->start());
   for (const auto& [key, value] : rows) ORRERY_RETURN_IF_ERROR(txn->Put(key, value, deadline));
+  if (!options.pessimistic) audit.CommitsWithTtl(id, LockLifeAtCommit(options.lock_life));
   const Result<Timestamp> commit = txn->Commit(deadline);
   if (commit.code() == StatusCode::kConflict) return audit.Failed(client, id, commit.status(), txn->failure());
   if (commit.ok()) {

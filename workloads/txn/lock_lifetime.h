@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "client/transaction.h"
+#include "client/txn/lock_life.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 #include "workloads/admin/cluster_observer.h"
@@ -26,7 +27,8 @@ class LockLifetime {
   Duration LeastTtl(Timestamp start) const {
     const Duration age = client_.runtime.clock.Now() - began_;
     const Duration life = options_.lock_life;
-    if (!options_.pessimistic) return age + life;  // It has no locks yet, and each gets its life on top of the age.
+    // It has no locks yet, and each gets its life on top of the age.
+    if (!options_.pessimistic) return age + LockLifeAtCommit(life);
     const ClusterObserver* cluster = client_.observer;
     if (cluster == nullptr) return life;
     // A heartbeat is due after each third of the life. Splits and merges may delay one for longer than a short life.

@@ -64,7 +64,7 @@ Status TransactionalWorkload::RunInManner(WorkloadClient& client, const Manner& 
   const LockLifetime lifetime(client, manner.options);
   Draft draft{.pessimistic = manner.options.pessimistic};
   const auto commit = [&] {
-    audit_.Extended(audited, lifetime.LeastTtl(txn->start()));
+    audit_.CommitsWithTtl(audited, lifetime.LeastTtl(txn->start()));
     const Result<Timestamp> committed = CommitNoted(*txn, draft, deadline);
     if (committed.ok()) audit_.Committed(audited, *committed);
     if (committed.ok() && *committed != txn->start()) pending.SetTimestamps(txn->start(), *committed);
