@@ -53,6 +53,12 @@ void DrawFounding(Random random, ClusterShape& shape) {
   if (!random.Chance(0.3)) return;
   shape.slow_founder = StoreId(1 + random.Below(shape.stores));
   shape.slow_founder_factor = kFactors[random.Below(std::size(kFactors))];
+  // With fewer than three founders, every step waits for the slow disk. The start, the founding of the placement driver
+  // and the finalization are about a hundred fsyncs in a row, which must fit into the time for the initialisation.
+  constexpr uint32_t kNeededFounderFactorMax = 1500;
+  if (shape.placement && shape.stores < kUsualStores) {
+    shape.slow_founder_factor = std::min(shape.slow_founder_factor, kNeededFounderFactorMax);
+  }
 }
 
 /// In some runs few faults come, and they stay: what a cluster does with those that it tolerates takes time to see.
