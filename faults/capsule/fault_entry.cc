@@ -125,7 +125,8 @@ std::vector<FaultFields> NodeFields() {
       OfRegion(FaultKind::kHalveRegion),
       OfRegion(FaultKind::kCompactRegion),
       OfRegion(FaultKind::kReaddReplica),
-      OfRegion(FaultKind::kMergeRegion),
+      // "pair" is a region that can be merged with its neighbor.
+      {.kind = FaultKind::kMergeRegion, .amount = {"draw", 0, INT64_MAX}, .how = {"any", "latest", "pair"}},
       OfRegion(FaultKind::kTunePlacement),
       OfRegion(FaultKind::kCompactEngine),
       {.kind = FaultKind::kMaintenance, .targets = kOne, .lasts = true},

@@ -19,6 +19,8 @@ constexpr uint64_t kLogSyncsMax = 30;
 constexpr uint64_t kOtherSyncsMax = 4;
 constexpr int64_t kThinnestBytesPerSecond = 16'000;
 constexpr uint64_t kThinLinkDoublings = 7;
+/// The region that changed last is usually the last of its kind, which cannot be merged.
+constexpr double kMergeablePairShare = 0.85;
 
 /// Half of the draws take one that nearly every run sends all the time.
 uint16_t AnyMethod(Random& random) {
@@ -111,7 +113,11 @@ bool FaultResolver::ResolveNetwork(FaultEntry& fault, Random& random, Duration l
   fault.targets = {NodeIdOf(victim)};
   if (fault.kind == FaultKind::kSlowLink) fault.amount = random.Between(10, 1000);
   if (fault.kind == FaultKind::kThinLink) fault.amount = kThinnestBytesPerSecond << random.Below(kThinLinkDoublings);
-  if (fault.kind == FaultKind::kDropRegion) fault.amount = static_cast<int64_t>(AnyRegion(random).value());
+  if (fault.kind == FaultKind::kDropRegion) {
+    const RegionId latest = cluster_.oracle().latest_region();
+    const bool hits_latest = latest.valid() && random.Split("latest").Chance(0.5);
+    fault.amount = static_cast<int64_t>((hits_latest ? latest : AnyRegion(random)).value());
+  }
   if (fault.kind == FaultKind::kDropMethod) fault.amount = AnyMethod(random);
   if (fault.kind == FaultKind::kStranger) {
     const std::vector<std::string_view>& how = FaultFieldsOf(fault.kind).how;
@@ -320,6 +326,7 @@ bool FaultResolver::ResolveMembership(FaultEntry& fault, Random& random) const {
   }
   if (fault.kind >= FaultKind::kSplitRegion) {
     fault.how = random.Chance(0.5) ? "latest" : "any";
+    if (fault.kind == FaultKind::kMergeRegion && random.Split("pair").Chance(kMergeablePairShare)) fault.how = "pair";
     fault.amount = static_cast<int64_t>(random.Split("draw").NextU64() >> 1);
     return true;
   }

@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <utility>
+#include <vector>
 
 #include "api/cluster_api.h"
 #include "api/keys.h"
+#include "api/region.h"
 #include "client/settings_client.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -16,6 +19,8 @@ namespace orrery::faults {
 namespace {
 
 constexpr Duration kPatience = seconds(10);
+/// The merges of drawn pairs are many, and would otherwise queue up until the faults have ended.
+constexpr Duration kPairPatience = seconds(2);
 constexpr Duration kLookAgain = milliseconds(200);
 /// How often a region is split between rows that it has, not right behind its border.
 constexpr double kBetweenRowsShare = 0.8;
@@ -56,9 +61,24 @@ void Compact(ClientHost& host, const Region& region) {
   }
 }
 
+/// The regions that may be merged into the next one. If some need no move of replicas first, only those.
+std::vector<const Region*> Mergeable(const std::map<RegionId, Region>& regions) {
+  std::map<ByteView, const Region*> by_begin;
+  for (const auto& [id, region] : regions) by_begin[region.begin] = &region;
+  std::vector<const Region*> all;
+  std::vector<const Region*> ready;
+  for (const auto& [id, region] : regions) {
+    const auto next = by_begin.find(region.end);
+    if (!MayMergeAt(region.end) || next == by_begin.end()) continue;
+    all.push_back(&region);
+    if (VotingStores(region) == VotingStores(*next->second)) ready.push_back(&region);
+  }
+  return ready.empty() ? all : ready;
+}
+
 /// As `ctl region merge`, with less patience.
-void Merge(ClientHost& host, const Region& region) {
-  const Deadline deadline = DeadlineOf(host);
+void Merge(ClientHost& host, const Region& region, Duration patience) {
+  const Deadline deadline = host.DeadlineIn(patience);
   const RegionWish wish{.kind = RegionWish::Kind::kMerge, .region = region.id};
   while (!deadline.PassedAt(host.runtime().clock.Now())) {
     const StatusCode code = host.pd().ChangeRegion(wish, deadline).code();
@@ -106,6 +126,10 @@ std::optional<Region> RegionOperator::Choose(const FaultEntry& fault) const {
   if (regions.empty()) return std::nullopt;
   const auto latest = regions.find(cluster_.oracle().latest_region());
   if (fault.how == "latest" && latest != regions.end()) return latest->second;
+  if (fault.how == "pair") {
+    const std::vector<const Region*> sources = Mergeable(regions);
+    if (!sources.empty()) return *sources[static_cast<uint64_t>(fault.amount) % sources.size()];
+  }
   const auto which = static_cast<uint64_t>(fault.amount) % regions.size();
   return std::next(regions.begin(), static_cast<std::ptrdiff_t>(which))->second;
 }
@@ -146,13 +170,14 @@ Status RegionOperator::Begin(const FaultEntry& fault) {
     other.id += "/members";  // Fibers are told apart by their names.
     Run(other, [this, region = *region, draw](ClientHost& host) { ChangeMembers(host, region, draw); });
   }
-  Run(fault, [this, kind = fault.kind, region = *region, draw](ClientHost& host) {
+  const Duration merge_patience = fault.how == "pair" ? kPairPatience : kPatience;
+  Run(fault, [this, kind = fault.kind, region = *region, draw, merge_patience](ClientHost& host) {
     switch (kind) {
       case FaultKind::kSplitRegion: return Split(host, region, draw);
       case FaultKind::kTransferRegion: return Transfer(host, region, draw);
       case FaultKind::kMoveReplica: return Move(host, region, draw);
       case FaultKind::kChangeReplicas: return ChangeMembers(host, region, draw);
-      case FaultKind::kMergeRegion: return Merge(host, region);
+      case FaultKind::kMergeRegion: return Merge(host, region, merge_patience);
       case FaultKind::kTunePlacement: return TunePlacement(host, draw);
       case FaultKind::kCompactEngine: return CompactEngines(host, region);
       case FaultKind::kHalveRegion: return Halve(host, region);

@@ -16,6 +16,13 @@ namespace {
 constexpr uint32_t kDenseKeysMax = 8;
 /// A generated workload pauses for this part of what its pool says.
 constexpr int kPauseDivisor = 4;
+/// So few clients complete little while faults are frequent, so most such runs get one more workload.
+constexpr uint32_t kFewClients = 3;
+constexpr double kReinforcedShare = 0.8;
+/// A patient client waits until the faults are over, so an operation that hangs is reported whatever they excuse. The
+/// others give up in the middle of faults, and leave operations with unknown outcomes behind.
+constexpr double kPatientShare = 0.7;
+constexpr Duration kPatientTimeout = seconds(20);
 
 /// Time for one action of the past to complete.
 constexpr Duration kPastStep = milliseconds(300);
@@ -29,14 +36,23 @@ struct Churn {
   double share;  ///< Of the runs.
   Duration every;
 };
-constexpr std::array kChurn = {Churn{FaultKind::kSplitRegion, 0.7, milliseconds(600)},
-                               Churn{FaultKind::kHalveRegion, 0.7, milliseconds(600)},
-                               Churn{FaultKind::kMergeRegion, 0.7, milliseconds(600)},
-                               Churn{FaultKind::kTransferRegion, 0.7, milliseconds(600)},
-                               Churn{FaultKind::kCompactRegion, 0.25, milliseconds(600)},
-                               Churn{FaultKind::kCompactEngine, 0.15, seconds(1)},
-                               Churn{FaultKind::kMoveReplica, 0.2, seconds(1)},
-                               Churn{FaultKind::kReaddReplica, 0.2, seconds(1)}};
+constexpr std::array kChurn = {
+    Churn{FaultKind::kSplitRegion, 0.7, milliseconds(600)},   Churn{FaultKind::kHalveRegion, 0.7, milliseconds(600)},
+    Churn{FaultKind::kMergeRegion, 0.7, milliseconds(600)},   Churn{FaultKind::kTransferRegion, 0.7, milliseconds(600)},
+    Churn{FaultKind::kCompactRegion, 0.5, milliseconds(600)}, Churn{FaultKind::kCompactEngine, 0.15, seconds(1)},
+    Churn{FaultKind::kMoveReplica, 0.2, seconds(1)},          Churn{FaultKind::kReaddReplica, 0.2, seconds(1)}};
+/// The operator of a run acts so many times as often.
+constexpr std::array kChurnTempos = {1, 1, 2, 4};
+
+/// Faults that leave every quorum intact. They starve no run, so more runs can have them than the others.
+constexpr std::array kNuisances = {
+    Churn{FaultKind::kDropRegion, 0.3, milliseconds(1200)}, Churn{FaultKind::kDelayedDuplicates, 0.1, seconds(2)},
+    Churn{FaultKind::kLowMemory, 0.1, seconds(2)}, Churn{FaultKind::kLateJob, 0.1, seconds(1)}};
+
+/// In a volley, one fault strikes several times at nearly the same instant, as after a common cause.
+constexpr double kVolleyShare = 0.15;
+constexpr Duration kVolleyEvery = milliseconds(10);
+constexpr std::pair<uint32_t, uint32_t> kVolleyTimes{2, 4};
 
 /// How often the first fault of a run is aimed at a moment, and each further one. The pool has some more of its own.
 constexpr double kFirstAimedShare = 0.7;
@@ -49,6 +65,8 @@ constexpr std::array kAimedFamilies = {FaultFamily::kProcess, FaultFamily::kProc
 
 constexpr Duration kDenseFaultEvery = seconds(2);
 constexpr Duration kDenseFaultMax = milliseconds(1500);
+/// At the usual pace, a fault that hits the whole cluster strikes again before the stores serve. Most runs slow it.
+constexpr double kClusterRecoversShare = 0.75;
 
 constexpr double kLongFaultShare = 0.15;
 constexpr Duration kLongFaultBeyondTimeout = seconds(3);
@@ -90,10 +108,13 @@ FaultKind AnyKind(Random random, IsWanted is_wanted) {
 }
 
 /// A name that the pool has several times is drawn so much more often, but at most once in a run.
-void AddWorkloads(const Scenario& pool, uint32_t count, const Random& random, Scenario& run) {
+void AddWorkloads(const Scenario& pool, uint32_t count, uint32_t count_max, const Random& random, Scenario& run) {
+  const bool is_reinforced = count < count_max && random.Split("reinforced").Chance(kReinforcedShare);
+  const uint32_t count_if_few_clients = is_reinforced ? count + 1 : count;
   const auto name_of = [](const WorkloadPlan& plan) { return plan.name; };
+  uint32_t clients = 0;
   for (WorkloadPlan& plan : Shuffled<WorkloadPlan>(pool.workloads, random, name_of)) {
-    if (run.workloads.size() == count) break;
+    if (run.workloads.size() >= (clients <= kFewClients ? count_if_few_clients : count)) break;
     if (std::ranges::count(run.workloads, plan.name, &WorkloadPlan::name) > 0) continue;
     // Such a workload has nothing to do without the protocol.
     if (plan.dimension == pool.tikv_dimension) run.tikv_dimension.clear();
@@ -102,7 +123,15 @@ void AddWorkloads(const Scenario& pool, uint32_t count, const Random& random, Sc
     plan.options.clients += CountIn({0, plan.options.clients < 3 ? 2 : 0}, own.Split("clients"));
     plan.options.keys = std::min(plan.options.keys, CountIn({2, kDenseKeysMax}, own.Split("keys")));
     plan.pause = {plan.pause.low / (kPauseDivisor * kPauseDivisor), plan.pause.high / kPauseDivisor};
+    clients += plan.options.clients;
     run.workloads.push_back(std::move(plan));
+  }
+}
+
+void DrawPatience(const Random& random, std::vector<WorkloadPlan>& workloads) {
+  for (WorkloadPlan& plan : workloads) {
+    if (!random.Split(plan.name).Chance(kPatientShare)) continue;
+    plan.options.operation_timeout = std::max(plan.options.operation_timeout, kPatientTimeout);
   }
 }
 
@@ -167,6 +196,8 @@ std::vector<FaultPlan> DrawDenseFaults(const Scenario& pool, uint32_t count, con
     if (own.Split("is").Chance(i == 0 ? kFirstAimedShare : kFurtherAimedShare)) plan = DrawAimedFault(pool, own);
     plan.dimension.clear();
     plan.every = std::min(plan.every, kDenseFaultEvery);
+    const bool hits_cluster = !LimitsOf(plan.kind).aims && FamilyOf(plan.kind) != FaultFamily::kOperator;
+    if (hits_cluster && own.Split("recovers").Chance(kClusterRecoversShare)) plan.every = kDenseFaultEvery * 3 / 2;
     plan.lasts = {std::min(plan.lasts.low, kDenseFaultMax), std::min(plan.lasts.high, kDenseFaultMax)};
   }
   return faults;
@@ -174,14 +205,33 @@ std::vector<FaultPlan> DrawDenseFaults(const Scenario& pool, uint32_t count, con
 
 /// The operator's frequent actions: some by draw, and those that `faults` wait for.
 std::vector<FaultPlan> DrawChurn(const std::vector<FaultPlan>& faults, const Random& random) {
+  const int tempo = kChurnTempos.at(random.Split("tempo").Below(kChurnTempos.size()));
   std::vector<FaultPlan> plans;
   for (const Churn& churn : kChurn) {
     const auto waits = [&](const FaultPlan& plan) { return plan.moment && CauseOf(*plan.moment) == churn.kind; };
     if (random.Split(FaultName(churn.kind)).Chance(churn.share) || std::ranges::any_of(faults, waits)) {
-      plans.push_back({.kind = churn.kind, .every = churn.every});
+      // A region that waits to be halved takes no other order.
+      plans.push_back({.kind = churn.kind, .every = churn.every / (churn.kind == FaultKind::kHalveRegion ? 1 : tempo)});
     }
   }
   return plans;
+}
+
+void AddNuisances(const Random& random, std::vector<FaultPlan>& faults) {
+  for (const Churn& nuisance : kNuisances) {
+    if (!random.Split(FaultName(nuisance.kind)).Chance(nuisance.share)) continue;
+    faults.push_back({.kind = nuisance.kind, .every = nuisance.every, .lasts = {kPastStep, kDenseFaultMax}});
+  }
+}
+
+/// It begins in the first half of `span`.
+FaultPlan DrawVolley(Duration start, Duration span, const Random& random) {
+  const FaultFamily family = kAimedFamilies.at(random.Split("family").Below(kAimedFamilies.size()));
+  return {.kind = AnyKind(random.Split("kind"), [family](FaultKind kind) { return FamilyOf(kind) == family; }),
+          .every = kVolleyEvery,
+          .lasts = {kPastStep, kDenseFaultMax},
+          .start = start + Duration(random.Split("start").Between(0, span.count() / 2)),
+          .times = CountIn(kVolleyTimes, random.Split("times"))};
 }
 
 void AddLongFault(const Scenario& pool, Duration start, const Random& random, Scenario& run) {
@@ -211,7 +261,8 @@ Scenario Generate(const Scenario& pool, uint64_t seed) {
   Scenario run = pool;
   run.generation.reset();
   run.workloads.clear();
-  AddWorkloads(pool, CountIn(generation.workloads, random.Split("workload count")), random.Split("workloads"), run);
+  AddWorkloads(pool, CountIn(generation.workloads, random.Split("workload count")), generation.workloads.second,
+               random.Split("workloads"), run);
   run.faults.clear();
   const Duration start =
       AddPast(CountIn(generation.past, random.Split("past count")), random.Split("past"), run.faults);
@@ -220,12 +271,18 @@ Scenario Generate(const Scenario& pool, uint64_t seed) {
   std::vector<FaultPlan> present = DrawDenseFaults(pool, faults, random.Split("faults"));
   const std::vector<FaultPlan> churn = DrawChurn(present, random.Split("churn"));
   present.insert(present.begin(), churn.begin(), churn.end());
+  if (faults > 0) AddNuisances(random.Split("nuisances"), present);
+  if (faults > 0 && random.Split("has volley").Chance(kVolleyShare)) {
+    run.faults.push_back(DrawVolley(start, pool.safety, random.Split("volley")));
+  }
   for (FaultPlan& plan : present) {
     plan.start = start;
     run.faults.push_back(std::move(plan));
   }
   if (faults > 0 && random.Split("has long fault").Chance(kLongFaultShare)) {
     AddLongFault(pool, start, random.Split("long fault"), run);
+  } else {
+    DrawPatience(random.Split("patience"), run.workloads);
   }
   return run;
 }
