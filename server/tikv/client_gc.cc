@@ -7,6 +7,7 @@
 
 #include "client/pd_client.h"
 #include "pd/gc.h"
+#include "pd/service/after_change.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 
@@ -33,8 +34,8 @@ Result<GcOverview> AdvanceForClient(Timestamp target, FunctionRef<Result<GcOverv
                                     FunctionRef<Result<GcOverview>(const ServiceOrder&)> order) {
   ORRERY_RETURN_IF_ERROR(raise(target).status());  // Refuses a future target before it is recorded.
   const ServiceOrder hold{.service = kGcWorker, .safe_point = target, .lifetime_ms = ServiceSafePoint::kNever};
-  ORRERY_RETURN_IF_ERROR(order(hold).status());
-  return raise(target);  // Now past the client's previous hold.
+  ORRERY_RETURN_IF_ERROR(AfterChange(order(hold)).status());
+  return AfterChange(raise(target));  // Now past the client's previous hold.
 }
 
 ClientGc::ClientGc(Runtime& runtime, PdClient* pd)

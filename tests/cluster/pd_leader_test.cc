@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,6 +36,8 @@ class LedDriver final : public Node, private Leadership {
             [](const std::set<StoreId>&, bool) { return std::optional<ClockReading>(); }),
         runtime_(runtime) {
     tasks_.push_back(runtime.domain.Spawn("story", [this, story] {
+      // Without the clocks of other members, a leader issues timestamps only if the log has a time.
+      state.Apply(last_, {.records = {TimestampsBelow{1000}}}, [](ByteView, std::optional<ByteView>) {});
       leader.OnLeadershipBegins(*this);
       Sleep();
       story(*this);
@@ -93,6 +97,9 @@ class LedDriver final : public Node, private Leadership {
   PdState state;
   PdLeader leader;
   bool log_is_full = false;
+  /// Is called after each command has been applied and answered.
+  std::function<void()> after_command = [] {};
+  bool confirms = true;
 
  private:
   void Sleep() { runtime_.scheduler.SleepFor(milliseconds(10)); }
@@ -109,10 +116,13 @@ class LedDriver final : public Node, private Leadership {
       last_ = last_.Next();
       const auto ignore_row = [](ByteView, std::optional<ByteView>) {};
       done(ApplyOutcome{.code = state.Apply(last_, DecodePdCommand(command).value(), ignore_row), .index = last_});
+      after_command();
     });
   }
   void Confirm(Deadline, Callback<void(Status)> done) override {
-    Later([done = std::move(done)]() mutable { done(Status::Ok()); });
+    Later([this, done = std::move(done)]() mutable {
+      done(confirms ? Status::Ok() : Status(StatusCode::kTimeout, "no quorum answers"));
+    });
   }
   void Later(auto callback) { tasks_.push_back(runtime_.domain.Spawn({"log", tasks_.size()}, std::move(callback))); }
 
@@ -204,6 +214,48 @@ TEST_CASE("PdLeader: repeated requests add nothing to a stalled log") {
     CHECK(driver.ProposalsOfRepeats(finalize) == 2);  // A barrier, then the version.
     CHECK(driver.state.version() == kClusterVersion);
   });
+}
+
+TEST_CASE("PdLeader: no error denies a change that the log has taken") {
+  const Deadline never = Deadline::Never();
+  const ServiceOrder hold{.service = "export", .safe_point = Timestamp(5), .lifetime_ms = 60'000};
+  const std::map<std::string, std::function<Status(LedDriver&)>> changes = {
+      {"register", [](LedDriver& d) { return d.Register(4, 0); }},
+      {"drain", [](LedDriver& d) { return d.leader.DrainStore(StoreId(2)); }},
+      {"keep", [](LedDriver& d) { return d.leader.KeepStore(StoreId(3)); }},
+      {"remove", [](LedDriver& d) { return d.leader.RemoveStore(StoreId(3)); }},
+      {"settings",
+       [](LedDriver& d) {
+         return d.leader.ChangeSettings({{"leader_moves", "7"}}, d.state.decided_at()).status();
+       }},
+      {"hold", [&](LedDriver& d) { return d.leader.OrderService(hold).status(); }},
+      {"safe point", [](LedDriver& d) { return d.leader.RaiseGcSafePoint(Timestamp(5)).status(); }},
+      {"create keyspace", [&](LedDriver& d) { return d.leader.CreateKeyspace({.name = "new"}, never).status(); }},
+      {"delete keyspace",
+       [&](LedDriver& d) { return d.leader.DeleteKeyspace({.name = "old", .id = 1}, never).status(); }},
+      {"advance time",
+       [&](LedDriver& d) { return d.leader.AdvanceTime(d.state.timestamps_below_ms() + 3'600'000, never).status(); }}};
+  for (const auto& change : changes) {
+    for (const bool is_deposed : {false, true}) {
+      CAPTURE(change.first);
+      CAPTURE(is_deposed);
+      LeadDriver([&](LedDriver& driver) {
+        for (const uint64_t store : {1, 2, 3}) CHECK(driver.Register(store, 0).ok());
+        driver.ReportRegionOn(1, 1);
+        CHECK(driver.leader.DrainStore(StoreId(3)).ok());
+        CHECK(driver.leader.CreateKeyspace({.name = "old"}, never).ok());
+        driver.after_command = [&driver, is_deposed] {
+          driver.confirms = false;
+          if (is_deposed && driver.leader.leads()) driver.leader.OnLeadershipEnds(kPdRegion);
+        };
+        const Status answer = change.second(driver);
+        CHECK_FALSE(driver.confirms);
+        CHECK_MESSAGE((answer.ok() || answer.code() == StatusCode::kUnknownOutcome), answer.ToString());
+        // A request that has changed nothing still gets an error that says so.
+        CHECK(driver.leader.ChangeSettings({}, LogIndex()).code() == StatusCode::kNotLeader);
+      });
+    }
+  }
 }
 
 }  // namespace
