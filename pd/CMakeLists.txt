@@ -18,7 +18,9 @@ orrery_test(orrery_pd_test
     operators_test.cc planner_test.cc convergence_test.cc
     policy_test.cc region_index_test.cc scale_test.cc timeline_test.cc
   LIBRARIES orrery_pd_testing)
-orrery_test(orrery_pd_properties_test SOURCES decision_properties_test.cc LIBRARIES orrery_pd_testing)
+orrery_test(orrery_pd_properties_test
+  SOURCES decision_properties_test.cc store_lifecycle_test.cc
+  LIBRARIES orrery_pd_testing orrery_pd_service)
 orrery_program(orrery_planner_bench SOURCES planner_bench.cc LIBRARIES orrery_pd_testing)
 add_test(NAME orrery_planner_settles COMMAND orrery_planner_bench 60 6000)
 orrery_fuzz_target(orrery_pd_command_fuzz SOURCE fuzz/command_fuzz.cc LIBRARIES orrery_pd)
