@@ -2,7 +2,11 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+#include <string>
+
 #include "api/cluster_api.h"
+#include "faults/invariants/stop_permit_invariant.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
@@ -16,6 +20,15 @@ constexpr Duration kCanStopPatience = seconds(10);
 constexpr Duration kMaintenanceRequestPatience = seconds(2);
 constexpr Duration kMaintenanceStep = milliseconds(250);
 constexpr Duration kStrayLookInterval = seconds(10);
+
+void JudgeStopPermit(SimCluster& cluster, StoreId store, const TrueGroups& before, const ClusterFindings& findings) {
+  // Stores of 0.2.0 and earlier do not describe their replicas, so can-stop has only the placement driver's older view.
+  const auto is_old = [](const StoreFindings& each) { return each.reached.ok() && each.activity() == nullptr; };
+  if (std::ranges::any_of(findings.stores, is_old)) return;
+  ORRERY_PROBE(cluster.world().probes(), "faults.promise.stop_permit");
+  const std::string words = CheckStopPermit(store, before, TrueGroupsOf(cluster));
+  if (!words.empty()) cluster.Break("stop-keeps-majority", words, "");
+}
 
 }  // namespace
 
@@ -53,8 +66,12 @@ bool MaintenanceOperator::AwaitCanStop(ClientHost& host, StoreId store) const {
   const Deadline deadline = host.DeadlineIn(kCanStopPatience);
   while (!stopped_ && !deadline.PassedAt(host.runtime().clock.Now())) {
     ClusterSurvey survey({.runtime = host.runtime(), .store = nullptr, .rpc = host.rpc(), .pd = &host.pd()});
+    const TrueGroups before = TrueGroupsOf(cluster_);
     survey.Run();
-    if (ObstaclesToStopping(survey.findings(), store).empty()) return true;
+    if (ObstaclesToStopping(survey.findings(), store).empty()) {
+      JudgeStopPermit(cluster_, store, before, survey.findings());
+      return true;
+    }
     ORRERY_PROBE(host.runtime().probes, "faults.operator.may_not_stop");
     Wait(host, seconds(1));
   }

@@ -385,6 +385,13 @@ std::vector<std::string> ObstaclesToStopping(const ClusterFindings& findings, St
   const Unreliable unreliable = UnreliableFor(findings, store, departure);
   const ReplicaCensus census = CountReplicas(findings);
   if (!findings.pd_reached.ok()) obstacles.emplace_back("the placement driver does not answer");
+  // Only its leader describes the placement driver's group, unless that runs 0.2.0 or earlier.
+  const StoreFindings* const driver = findings.Find(findings.pd_leader);
+  const bool is_old_driver = driver != nullptr && driver->reached.ok() && driver->activity() == nullptr;
+  if (findings.has_pd && findings.pd_reached.ok() && !is_old_driver &&
+      std::ranges::none_of(census.groups, &RegionGroup::placement_driver)) {
+    obstacles.emplace_back("no leader reports the state of the placement driver");
+  }
   if (census.groups.empty()) obstacles.emplace_back("no store reports the state of its regions");
   uint64_t unseen = census.leaderless;
   for (const RegionGroup& group : Merged(census.groups)) {
