@@ -1,8 +1,11 @@
 #include "workloads/access/open_streams.h"
 
+#include <algorithm>
 #include <optional>
+#include <string>
 #include <utility>
 
+#include "api/feed_scope.h"
 #include "api/proto/etcdserverpb.pb.h"
 #include "api/proto/watchpb.pb.h"
 #include "client/feed/change_feed.h"
@@ -31,8 +34,12 @@ class OpenRedisStream final : public OpenStream {
   Result<Bytes> Open(Deadline deadline) {
     ORRERY_ASSIGN_OR_RETURN(RedisVisit visit, RedisVisit::Open(runtime_, address_, deadline));
     visit_.emplace(std::move(visit));
-    for (const RedisWords& command : setup_) ORRERY_RETURN_IF_ERROR(visit_->Ask(command, deadline).status());
-    return Bytes();
+    Bytes first_error;
+    for (const RedisWords& command : setup_) {
+      ORRERY_ASSIGN_OR_RETURN(const RedisAnswer reply, visit_->Ask(command, deadline));
+      if (first_error.empty() && !reply.Outcome().ok()) first_error = reply.ToString();
+    }
+    return first_error;
   }
 
   Runtime& runtime_;
@@ -41,6 +48,8 @@ class OpenRedisStream final : public OpenStream {
   const RedisWords repeated_;
   std::optional<RedisVisit> visit_;
 };
+
+constexpr char kFeedPath[] = "/watchpb.Feed/Watch";
 
 class OpenGrpcStream final : public OpenStream {
  public:
@@ -52,8 +61,15 @@ class OpenGrpcStream final : public OpenStream {
       ORRERY_ASSIGN_OR_RETURN(call_, gateway_.Open(path_, member_, deadline));
       call_->Send(request_);
     }
-    return call_->Receive(deadline);
+    ORRERY_ASSIGN_OR_RETURN(Bytes message, call_->Receive(deadline));
+    watchpb::WatchResponse response;
+    if (path_ == kFeedPath && response.ParseFromString(message) && !response.cursor().empty()) {
+      const ClusterId cluster(std::stoull(response.cursor()));
+      checkpoint_ = ParseFeedCursor(cluster, response.cursor()).value().at;
+    }
+    return message;
   }
+  Timestamp checkpoint() const override { return checkpoint_; }
 
  private:
   PdGateway& gateway_;
@@ -61,6 +77,7 @@ class OpenGrpcStream final : public OpenStream {
   const std::string path_;
   const Bytes request_;
   std::unique_ptr<PdStream> call_;
+  Timestamp checkpoint_;
 };
 
 class OpenNativeFeed final : public OpenStream {
@@ -80,41 +97,50 @@ class OpenNativeFeed final : public OpenStream {
     ORRERY_ASSIGN_OR_RETURN(const FeedBatch batch, feed_->Next(deadline));
     Bytes values;
     for (const FeedEvent& event : batch.events) values += event.value;
+    checkpoint_ = std::max(checkpoint_, batch.checkpoint);
     return values;
   }
+  Timestamp checkpoint() const override { return checkpoint_; }
 
  private:
   WorkloadClient& client_;
   const std::string keyspace_;
   std::optional<ChangeFeed> feed_;
+  Timestamp checkpoint_;
 };
 
 void AddRedisStreams(Runtime& runtime, const StreamTargets& targets, Random& draw, std::vector<NamedStream>& streams) {
-  const auto add = [&](const char* name, RedisCommands setup, RedisWords repeated = {}) {
+  const auto add = [&](const char* name, StreamDue due, RedisCommands setup, RedisWords repeated = {}) {
     const bool monitors = !setup.empty() && setup.front().front() == "MONITOR";
     const std::string& address =
         monitors ? targets.monitored_address : targets.redis_addresses.at(draw.Below(targets.redis_addresses.size()));
     setup.insert(setup.begin(), targets.login);
     streams.push_back(
         {.name = name,
-         .stream = std::make_unique<OpenRedisStream>(runtime, address, std::move(setup), std::move(repeated))});
+         .stream = std::make_unique<OpenRedisStream>(runtime, address, std::move(setup), std::move(repeated)),
+         .due = address == targets.monitored_address ? due : StreamDue::kNever,
+         .is_for_administrators = monitors});
   };
   const Bytes pattern = Bytes(kStreamedPrefix) + "*";
-  add("SUBSCRIBE", {{"SUBSCRIBE", kStreamedChannel}});
-  add("PSUBSCRIBE", {{"PSUBSCRIBE", pattern}});
-  add("SSUBSCRIBE", {{"SSUBSCRIBE", kStreamedChannel}});
-  add("keyspace notifications", {{"PSUBSCRIBE", "__keyspace@0__:" + pattern}});
-  add("CLIENT TRACKING", {{"HELLO", "3"}, {"CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", kStreamedPrefix}});
-  add("MONITOR", {{"MONITOR"}});
-  add("BLPOP", {}, {"BLPOP", kStreamedList, "0"});
-  add("XREAD", {}, {"XREAD", "BLOCK", "0", "STREAMS", kStreamedLog, "$"});
+  add("SUBSCRIBE", StreamDue::kAtOnce, {{"SUBSCRIBE", kStreamedChannel}});
+  add("PSUBSCRIBE", StreamDue::kAtOnce, {{"PSUBSCRIBE", pattern}});
+  add("SSUBSCRIBE", StreamDue::kAtOnce, {{"SSUBSCRIBE", kStreamedChannel}});
+  add("keyspace notifications", StreamDue::kNever, {{"PSUBSCRIBE", "__keyspace@0__:" + pattern}});
+  add("CLIENT TRACKING", StreamDue::kNever,
+      {{"HELLO", "3"}, {"CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", kStreamedPrefix}});
+  add("MONITOR", StreamDue::kAtOnce, {{"MONITOR"}});
+  add("BLPOP", StreamDue::kNever, {}, {"BLPOP", kStreamedList, "0"});
+  add("XREAD", StreamDue::kNever, {}, {"XREAD", "BLOCK", "0", "STREAMS", kStreamedLog, "$"});
 }
 
 void AddGrpcStreams(PdGateway& gateway, Random& draw, std::vector<NamedStream>& streams) {
   const auto add = [&](std::string name, const char* path, const google::protobuf::MessageLite& request) {
+    const bool is_feed = std::string_view(path) == kFeedPath;
     streams.push_back(
         {.name = std::move(name),
-         .stream = std::make_unique<OpenGrpcStream>(gateway, draw.NextU64(), path, request.SerializeAsString())});
+         .stream = std::make_unique<OpenGrpcStream>(gateway, draw.NextU64(), path, request.SerializeAsString()),
+         .due = is_feed ? StreamDue::kCheckpoint : StreamDue::kNever,
+         .is_for_administrators = !is_feed});
   };
   etcdserverpb::WatchRequest watch;
   watch.mutable_create_request()->set_key(kStreamedPrefix);
@@ -122,18 +148,20 @@ void AddGrpcStreams(PdGateway& gateway, Random& draw, std::vector<NamedStream>& 
   add("an etcd watch", "/etcdserverpb.Watch/Watch", watch);
   watchpb::WatchRequest feed;
   feed.set_prefix(kStreamedPrefix);
-  add("a gRPC feed", "/watchpb.Feed/Watch", feed);
+  add("a gRPC feed", kFeedPath, feed);
   feed.set_keyspace(kStreamedKeyspace);
-  add("a gRPC feed of a keyspace", "/watchpb.Feed/Watch", feed);
+  add("a gRPC feed of a keyspace", kFeedPath, feed);
 }
 
 }  // namespace
 
 std::vector<NamedStream> MakeStreams(WorkloadClient& client, const StreamTargets& targets, Random& draw) {
   std::vector<NamedStream> streams;
-  streams.push_back({.name = "a native feed", .stream = std::make_unique<OpenNativeFeed>(client, "")});
   streams.push_back(
-      {.name = "a native feed of a keyspace", .stream = std::make_unique<OpenNativeFeed>(client, kStreamedKeyspace)});
+      {.name = "a native feed", .stream = std::make_unique<OpenNativeFeed>(client, ""), .due = StreamDue::kCheckpoint});
+  streams.push_back({.name = "a native feed of a keyspace",
+                     .stream = std::make_unique<OpenNativeFeed>(client, kStreamedKeyspace),
+                     .due = StreamDue::kCheckpoint});
   AddRedisStreams(client.runtime, targets, draw, streams);
   if (client.pd_gateway != nullptr) AddGrpcStreams(*client.pd_gateway, draw, streams);
   return streams;

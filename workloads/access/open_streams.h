@@ -1,10 +1,12 @@
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "api/protocol/resp/redis_visit.h"
+#include "api/timestamp.h"
 #include "workloads/workload.h"
 
 /// The streams and subscriptions by which a client can learn of writes, in every protocol.
@@ -23,18 +25,30 @@ class OpenStream {
   virtual ~OpenStream() = default;
 
   /// Opens it at the first call, and waits for the next message. Returns all of its keys and values in any form. The
-  /// first message only shows that the stream is open. Suspends. After an error, such as a refusal, the stream is over.
+  /// first message only shows that the stream is open; that of a Redis stream is empty, or else an error reply.
+  /// Suspends. After an error, such as a refusal, the stream is over.
   virtual Result<Bytes> Receive(Deadline deadline) = 0;
+  /// A change feed claims to have delivered all commits up to it. Zero for other streams.
+  virtual Timestamp checkpoint() const { return {}; }
+};
+
+/// When a write that a stream has not delivered counts as missing.
+enum class StreamDue : uint8_t {
+  kNever,       ///< It may be lost, or wait for a lock or for another store.
+  kAtOnce,      ///< Without faults: the stream is at the store that takes the Redis command.
+  kCheckpoint,  ///< Once the checkpoint has passed the commit.
 };
 
 struct NamedStream {
   std::string name;
   std::unique_ptr<OpenStream> stream;
+  StreamDue due = StreamDue::kNever;
+  bool is_for_administrators = false;
 };
 
 struct StreamTargets {
   std::vector<std::string> redis_addresses;  ///< Of all stores.
-  std::string monitored_address;             ///< One of them.
+  std::string monitored_address;             ///< The one at which Redis commands are sent.
   RedisWords login;                          ///< The command AUTH.
 };
 

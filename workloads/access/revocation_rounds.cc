@@ -2,6 +2,10 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+#include <memory>
+
+#include "api/access_denied.h"
 #include "api/access_policy.h"
 #include "api/proto/etcdserverpb.pb.h"
 #include "client/access_client.h"
@@ -33,6 +37,8 @@ constexpr Duration kListeningTime = seconds(4);
 constexpr Duration kListenerLook = milliseconds(100);
 /// How long a marker gets to arrive.
 constexpr Duration kMarkerTime = milliseconds(600);
+/// How long root waits for permitted streams to deliver a write.
+constexpr Duration kDeliveryTime = seconds(1);
 
 /// It is not the cluster that keeps the client waiting until then.
 Deadline IdleFor(WorkloadClient& client, Duration span) {
@@ -119,7 +125,9 @@ Status RevocationRounds::Grant(const Turn& turn) {
   ++round_;
   phase_ = Phase::kGranting;
   writing_store_ = turn.draw.Below(turn.redis_addresses.size());
-  role_ = MakeStreamRole(kListenerRole, turn.draw.Chance(0.6));
+  administers_ = turn.draw.Chance(0.6);
+  role_ = MakeStreamRole(kListenerRole, administers_);
+  readers_.clear();
   ORRERY_RETURN_IF_ERROR(EnsureStreamedKeyspace(*turn.client.pd, turn.deadline).status());
   accesspb::Change change;
   change.set_kind(accesspb::Change::IMPORT);
@@ -143,10 +151,9 @@ Status RevocationRounds::Revoke(const Turn& turn) {
   constexpr Revocation kWays[] = {Revocation::kUser,   Revocation::kRoleOfUser, Revocation::kRole,
                                   Revocation::kGrants, Revocation::kPassword,   Revocation::kKeyspace};
   const Revocation way = kWays[turn.draw.Below(std::size(kWays))];
+  if (turn.draw.Chance(0.5)) ORRERY_RETURN_IF_ERROR(WritePermitted(turn, StreamDue::kAtOnce));
+  if (turn.draw.Chance(0.5)) ORRERY_RETURN_IF_ERROR(WritePermitted(turn, StreamDue::kCheckpoint));
   phase_ = Phase::kRevoking;
-  // These may or may not arrive in time. They keep some streams busy while the rights change.
-  if (turn.draw.Chance(0.5)) WriteThroughRedis(turn, kPermittedText).IgnoreError();
-  if (turn.draw.Chance(0.5)) WriteElsewhere(turn, kPermittedText).IgnoreError();
   accesspb::Change change;
   change.set_name(way == Revocation::kRole || way == Revocation::kGrants ? kListenerRole : TenantUser(listener_));
   switch (way) {
@@ -174,6 +181,36 @@ Status RevocationRounds::Revoke(const Turn& turn) {
   }
   next_round_ = turn.client.runtime.clock.Now() + kMarkerTime;
   return written;
+}
+
+Status RevocationRounds::WritePermitted(const Turn& turn, StreamDue due) {
+  WorkloadClient& client = turn.client;
+  for (const std::weak_ptr<Reader>& each : readers_) {
+    if (const std::shared_ptr<Reader> reader = each.lock()) reader->is_waiting = reader->due == due;
+  }
+  const bool is_redis = due == StreamDue::kAtOnce;
+  const Status written = is_redis ? WriteThroughRedis(turn, kPermittedText) : WriteElsewhere(turn, kPermittedText);
+  // Otherwise some streams are still busy while the rights change.
+  if (!written.ok() || is_deleting_ || !turn.draw.Split("await").Chance(0.6)) return Status::Ok();
+  const Deadline end = IdleFor(client, kDeliveryTime);
+  const Result<Timestamp> after_write = client.transactions->Now(end);
+  const auto waits = [](const std::weak_ptr<Reader>& each) { return !each.expired() && each.lock()->is_waiting; };
+  while (std::ranges::any_of(readers_, waits) && !end.PassedAt(client.runtime.clock.Now())) {
+    client.runtime.scheduler.SleepFor(kListenerLook);
+  }
+  client.idle_until = client.runtime.clock.Now();
+  const Duration span = kListeningTime + kDeliveryTime;
+  const bool was_calm = client.observer->LongestCalm(span) >= span && !client.observer->WasMemoryShort();
+  for (const std::weak_ptr<Reader>& each : readers_) {
+    const std::shared_ptr<Reader> reader = each.lock();
+    if (reader == nullptr || reader->due != due) continue;
+    if (is_redis ? !was_calm : !after_write.ok()) continue;
+    ORRERY_PROBE(client.runtime.probes, "workload.access.delivery_checked");
+    if (!reader->is_waiting || (!is_redis && reader->checkpoint < *after_write)) continue;
+    return {StatusCode::kCorruption,
+            fmt::format("{} of {} has left out a write within its grants", reader->name, TenantUser(listener_))};
+  }
+  return Status::Ok();
 }
 
 Status RevocationRounds::ReplaceKeyspace(const Turn& turn) {
@@ -245,19 +282,42 @@ Status RevocationRounds::Listen(const Turn& turn) {
   }
   listening_in_ = 0;
   turn.client.idle_until = runtime.clock.Now();
+  ORRERY_RETURN_IF_ERROR(wrong_rights_);
   return opened > 0 ? Status::Ok() : Status(StatusCode::kUnavailable, "no stream could be opened");
+}
+
+void RevocationRounds::CheckRights(const NamedStream& named, const Result<Bytes>& message) {
+  if (phase_ != Phase::kGranted || !wrong_rights_.ok()) return;
+  const ByteView text = message.ok() ? ByteView(*message) : message.status().message();
+  const bool is_permitted = administers_ || !named.is_for_administrators;
+  // An interrupted deletion may still take the keyspace, and the grants for it.
+  if (text.find(is_permitted ? kAccessDenied : kPermittedText) == ByteView::npos || is_deleting_) return;
+  wrong_rights_ =
+      Status(StatusCode::kCorruption,
+             fmt::format("{} of {} {} its grants: {}", named.name, TenantUser(listener_),
+                         is_permitted ? "was refused within" : "has delivered outside of", Printable(text, 200)));
 }
 
 void RevocationRounds::Follow(const Turn& turn, NamedStream& named, Deadline deadline, size_t& opened) {
   const uint64_t round = round_;
+  const Result<Bytes> first = named.stream->Receive(deadline);
   // A stream that opens later may rightly follow the keyspace that has taken the name of the deleted one.
-  if (!named.stream->Receive(deadline).ok() || round_ != round || phase_ != Phase::kGranted) return;
+  if (round_ != round || phase_ != Phase::kGranted) return;
+  CheckRights(named, first);
+  if (!first.ok()) return;
   ++opened;
+  const auto reader = std::make_shared<Reader>(Reader{.name = named.name, .due = named.due});
+  if (named.due == StreamDue::kCheckpoint || first->empty()) readers_.push_back(reader);
   while (true) {
     const Result<Bytes> message = named.stream->Receive(deadline);
-    if (!message.ok() || round_ != round) return;
-    if (message->find(kPermittedText) != Bytes::npos)
+    if (round_ != round) return;
+    CheckRights(named, message);
+    if (!message.ok()) return;
+    reader->checkpoint = named.stream->checkpoint();
+    if (message->find(kPermittedText) != Bytes::npos) {
       ORRERY_PROBE(turn.client.runtime.probes, "workload.access.streamed");
+      reader->is_waiting = false;
+    }
     if (message->find(Marker()) == Bytes::npos || !violation_.empty()) continue;
     ORRERY_ASSERT(phase_ == Phase::kRevoked);
     violation_ = fmt::format("{} of {} delivered {}, which was written after every store had acknowledged a revocation",

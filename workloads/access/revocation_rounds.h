@@ -1,5 +1,6 @@
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -14,7 +15,8 @@ namespace orrery {
 /// Tests that nothing reaches a user after a revocation was acknowledged. In each round, root gives the listener its
 /// rights, and the listener opens a stream of every kind. Root then takes the rights away in one of several ways, waits
 /// until every store has acknowledged that, and writes the round's marker in every protocol. The marker must not arrive
-/// before root begins the next round. Shared by both clients.
+/// before root begins the next round. Until the revocation, a permitted stream must not be refused, and must deliver
+/// what is due, while any other must deliver nothing. Such a violation is a kCorruption. Shared by both clients.
 class RevocationRounds {
  public:
   /// One operation of either client.
@@ -35,16 +37,27 @@ class RevocationRounds {
   /// Suspends.
   Status Listen(const Turn& turn);
 
-  /// The first one; empty if there is none.
+  /// The first delivery after a revocation; empty if there is none.
   const std::string& violation() const { return violation_; }
 
  private:
   enum class Phase : uint8_t { kGranting, kGranted, kRevoking, kRevoked };
   enum class Revocation : uint8_t { kUser, kRoleOfUser, kRole, kGrants, kPassword, kKeyspace };
 
+  /// A stream that is open.
+  struct Reader {
+    std::string name;
+    StreamDue due = StreamDue::kNever;
+    Timestamp checkpoint = {};
+    bool is_waiting = false;  ///< For a write that began after it was opened.
+  };
+
   std::optional<Status> TakeStep(const Turn& turn);
   Status Grant(const Turn& turn);
   Status Revoke(const Turn& turn);
+  /// Writes to the streams that have this kind of `due`, and sometimes waits for their deliveries. Its only error is a
+  /// violation.
+  Status WritePermitted(const Turn& turn, StreamDue due);
   /// Deletes the keyspace, creates another one of the same name, and writes the marker there.
   Status ReplaceKeyspace(const Turn& turn);
   /// kUnavailable unless every store has acknowledged the change.
@@ -53,6 +66,8 @@ class RevocationRounds {
   Status WriteThroughRedis(const Turn& turn, const Bytes& text) const;
   static Status WriteElsewhere(const Turn& turn, const Bytes& text);
   void Follow(const Turn& turn, NamedStream& named, Deadline deadline, size_t& opened);
+  /// Compares a message or the end of a stream with the rights of the present round, while they are granted.
+  void CheckRights(const NamedStream& named, const Result<Bytes>& message);
   Bytes Marker() const;
 
   const uint32_t listener_;
@@ -63,6 +78,9 @@ class RevocationRounds {
   accesspb::Role role_;        ///< The listener's in this round.
   bool is_deleting_ = false;   ///< A deletion of the streamed keyspace has begun without an end.
   Instant next_round_;         ///< On root's clock.
+  bool administers_ = false;   ///< Whether `role_` is that of a cluster administrator.
+  std::vector<std::weak_ptr<Reader>> readers_;  ///< Of this round. Each lives as long as its stream is followed.
+  Status wrong_rights_;                         ///< The first violation that CheckRights has found.
   std::string violation_;
 };
 

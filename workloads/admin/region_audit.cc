@@ -1,5 +1,8 @@
 #include "workloads/admin/region_audit.h"
 
+#include <algorithm>
+#include <set>
+
 namespace orrery {
 namespace {
 
@@ -40,6 +43,31 @@ Status RegionAudit::CheckOrder(const Region& region, const Leadership& source, T
   }
   if (latest.source != source || latest.epoch != region.epoch) {
     latest = {.source = source, .epoch = region.epoch, .received = ++now_};
+  }
+  return Status::Ok();
+}
+
+std::vector<Region> RegionAudit::Known(const std::map<RegionId, Region>& applied,
+                                       const std::optional<Leadership>& source, Time sent) const {
+  std::vector<Region> known;
+  for (const auto& [id, answer] : latest_) {
+    if (answer.source != source || answer.received > sent) continue;
+    const auto present = applied.find(id);
+    if (present != applied.end() && present->second.epoch.version == answer.epoch.version)
+      known.push_back(present->second);
+  }
+  std::ranges::sort(known, {}, &Region::begin);
+  return known;
+}
+
+Status RegionAudit::CheckNoneMissing(std::span<const Region> known, std::span<const Region> returned, ByteView begin,
+                                     ByteView end) {
+  std::set<RegionId> ids;
+  for (const Region& region : returned) ids.insert(region.id);
+  for (const Region& region : known) {
+    if (ids.contains(region.id) || !RangesOverlap(region.begin, region.end, begin, end)) continue;
+    return Status(StatusCode::kCorruption,
+                  "the placement driver left out " + ToString(region) + ", which the same leader had returned before");
   }
   return Status::Ok();
 }

@@ -5,6 +5,7 @@
 #include <optional>
 #include <span>
 #include <utility>
+#include <vector>
 
 #include "api/region.h"
 #include "runtime/base/status.h"
@@ -27,6 +28,14 @@ class RegionAudit {
   /// answers. `leader` is invalid if none was named. `source` is empty if an election overlapped the request.
   Status Check(const Region& region, StoreId leader, const std::map<RegionId, Region>& applied,
                const std::optional<Leadership>& source, Time sent);
+
+  /// The regions that no answer of `source` may leave out, by key: it had returned them before the request was `sent`,
+  /// and they have been neither split nor merged since. `applied` holds the newest state of every region.
+  std::vector<Region> Known(const std::map<RegionId, Region>& applied, const std::optional<Leadership>& source,
+                            Time sent) const;
+  /// Checks that `returned` has each region of `known` that overlaps [begin, end). An empty `end` is no end.
+  static Status CheckNoneMissing(std::span<const Region> known, std::span<const Region> returned, ByteView begin,
+                                 ByteView end);
 
   /// Checks that `regions` are in key order, disjoint, and each overlap [begin, end). An empty `end` is no end.
   static Status CheckScan(std::span<const Region> regions, ByteView begin, ByteView end);

@@ -1,6 +1,8 @@
 #include "workloads/admin/routing_workload.h"
 
 #include <algorithm>
+#include <iterator>
+#include <map>
 
 #include "api/keys.h"
 #include "api/proto/pdpb.pb.h"
@@ -79,14 +81,42 @@ Status RoutingWorkload::Perform(Step& step) {
   return method == 2 ? GetById(lookup) : Query(lookup);
 }
 
+std::optional<RegionAudit::Leadership> RoutingWorkload::Lookup::Source() const {
+  if (step.cluster.Elections() != elections) return std::nullopt;
+  return RegionAudit::Leadership(member, elections);
+}
+
+std::vector<Region> RoutingWorkload::Known(const Lookup& lookup) const {
+  std::vector<Region> known = audit_.Known(lookup.step.cluster.regions(), lookup.Source(), lookup.sent);
+  if (!known.empty()) ORRERY_PROBE(lookup.step.client.runtime.probes, "workload.routing.completeness_checked");
+  return known;
+}
+
+Status RoutingWorkload::CheckByKey(const Lookup& lookup, std::span<const Region> returned, const Bytes& key,
+                                   bool previous) const {
+  for (const Region& region : returned) ORRERY_RETURN_IF_ERROR(CheckPosition(region, key, previous));
+  const std::vector<Region> known = Known(lookup);
+  auto wanted = std::ranges::find_if(known, [&key](const Region& region) { return region.Contains(key); });
+  if (wanted == known.end()) return Status::Ok();
+  if (previous) {
+    if (wanted == known.begin() || std::prev(wanted)->end != wanted->begin) return Status::Ok();
+    --wanted;
+  }
+  return RegionAudit::CheckNoneMissing(known, returned, wanted->begin, wanted->end);
+}
+
+Status RoutingWorkload::CheckUnknown(const Lookup& lookup, RegionId id) const {
+  std::vector<Region> known = Known(lookup);
+  std::erase_if(known, [id](const Region& region) { return region.id != id; });
+  return RegionAudit::CheckNoneMissing(known, {}, "", "");
+}
+
 template <class Message>
 Result<Region> RoutingWorkload::Audit(const Lookup& lookup, const Message& message) {
   const ClusterObserver& cluster = lookup.step.cluster;
-  std::optional<RegionAudit::Leadership> source;
-  if (cluster.Elections() == lookup.elections) source.emplace(lookup.member, lookup.elections);
   Region region = FromProto(message.region());
   const StoreId leader(message.leader().store_id());
-  ORRERY_RETURN_IF_ERROR(audit_.Check(region, leader, AppliedState(cluster, region), source, lookup.sent));
+  ORRERY_RETURN_IF_ERROR(audit_.Check(region, leader, AppliedState(cluster, region), lookup.Source(), lookup.sent));
   ORRERY_PROBE(lookup.step.client.runtime.probes, "workload.routing.region_checked");
   return region;
 }
@@ -102,14 +132,17 @@ Result<std::vector<Region>> RoutingWorkload::AuditAll(const Lookup& lookup, cons
 }
 
 Result<std::vector<Region>> RoutingWorkload::ReadOverview(Step& step) {
+  Lookup lookup{.step = step, .sent = audit_.Now(), .elections = step.cluster.Elections()};
   ORRERY_ASSIGN_OR_RETURN(const PdOverview overview, step.client.pd->Overview(step.deadline));
+  lookup.member = step.client.pd->believed_leader();
   std::vector<Region> regions;
   for (const RegionOverview& each : overview.regions) {
     ORRERY_RETURN_IF_ERROR(
-        audit_.Check(each.region, each.leader, AppliedState(step.cluster, each.region), std::nullopt, 0));
+        audit_.Check(each.region, each.leader, AppliedState(step.cluster, each.region), lookup.Source(), lookup.sent));
     regions.push_back(each.region);
   }
   ORRERY_RETURN_IF_ERROR(RegionAudit::CheckScan(regions, "", ""));
+  ORRERY_RETURN_IF_ERROR(RegionAudit::CheckNoneMissing(Known(lookup), regions, "", ""));
   ORRERY_PROBE(step.client.runtime.probes, "workload.routing.overview_checked");
   return regions;
 }
@@ -121,9 +154,9 @@ Status RoutingWorkload::GetByKey(Lookup& lookup, bool previous) {
   const char* path = previous ? "/pdpb.PD/GetPrevRegion" : "/pdpb.PD/GetRegion";
   ORRERY_ASSIGN_OR_RETURN(const auto response, CallPd<pdpb::GetRegionResponse>(*step.client.pd_gateway, path, request,
                                                                                step.deadline, &lookup.member));
-  if (!response.has_region()) return Status::Ok();
+  if (!response.has_region()) return CheckByKey(lookup, {}, request.region_key(), previous);
   ORRERY_ASSIGN_OR_RETURN(const Region region, Audit(lookup, response));
-  return CheckPosition(region, request.region_key(), previous);
+  return CheckByKey(lookup, {&region, 1}, request.region_key(), previous);
 }
 
 Status RoutingWorkload::GetByV1Key(Step& step, KeyMode mode) {
@@ -140,7 +173,7 @@ Status RoutingWorkload::GetById(Lookup& lookup) {
   ORRERY_ASSIGN_OR_RETURN(const auto response,
                           CallPd<pdpb::GetRegionResponse>(*step.client.pd_gateway, "/pdpb.PD/GetRegionByID", request,
                                                           step.deadline, &lookup.member));
-  if (!response.has_region()) return Status::Ok();
+  if (!response.has_region()) return CheckUnknown(lookup, RegionId(request.region_id()));
   ORRERY_ASSIGN_OR_RETURN(const Region region, Audit(lookup, response));
   return Require(region.id.value() == request.region_id(),
                  ToString(region) + " was returned for id " + std::to_string(request.region_id()));
@@ -159,12 +192,16 @@ Status RoutingWorkload::Query(Lookup& lookup) {
                                  "QueryRegion did not return one id for each key"));
   for (const bool previous : {false, true}) {
     const uint64_t id = previous ? response.prev_key_id_map(0) : response.key_id_map(0);
-    if (id == 0) continue;
+    const Bytes& key = previous ? request.prev_keys(0) : request.keys(0);
+    if (id == 0) {
+      ORRERY_RETURN_IF_ERROR(CheckByKey(lookup, {}, key, previous));
+      continue;
+    }
     ORRERY_RETURN_IF_ERROR(Require(response.regions_by_id().contains(id), "QueryRegion left out a region it names"));
     ORRERY_ASSIGN_OR_RETURN(const Region region, Audit(lookup, response.regions_by_id().at(id)));
-    ORRERY_RETURN_IF_ERROR(CheckPosition(region, previous ? request.prev_keys(0) : request.keys(0), previous));
+    ORRERY_RETURN_IF_ERROR(CheckByKey(lookup, {&region, 1}, key, previous));
   }
-  if (!response.regions_by_id().contains(request.ids(0))) return Status::Ok();
+  if (!response.regions_by_id().contains(request.ids(0))) return CheckUnknown(lookup, RegionId(request.ids(0)));
   return Audit(lookup, response.regions_by_id().at(request.ids(0))).status();
 }
 
@@ -180,6 +217,9 @@ Status RoutingWorkload::Scan(Lookup& lookup) {
                                                             step.deadline, &lookup.member));
   ORRERY_ASSIGN_OR_RETURN(const std::vector<Region> regions, AuditAll(lookup, response.regions()));
   ORRERY_RETURN_IF_ERROR(RegionAudit::CheckScan(regions, range.start_key(), range.end_key()));
+  const bool is_full = request.limit() > 0 && response.regions_size() >= request.limit();
+  const Bytes& end = is_full ? regions.back().end : range.end_key();
+  ORRERY_RETURN_IF_ERROR(RegionAudit::CheckNoneMissing(Known(lookup), regions, range.start_key(), end));
   return Require(request.limit() == 0 || response.regions_size() <= request.limit(), "ScanRegions exceeded its limit");
 }
 
@@ -192,7 +232,15 @@ Status RoutingWorkload::BatchScan(Lookup& lookup) {
   ORRERY_ASSIGN_OR_RETURN(const auto response,
                           CallPd<pdpb::BatchScanRegionsResponse>(*step.client.pd_gateway, "/pdpb.PD/BatchScanRegions",
                                                                  request, step.deadline, &lookup.member));
-  if (response.header().error().type() == pdpb::REGIONS_NOT_CONTAIN_ALL_KEY_RANGE) return Status::Ok();
+  if (response.header().error().type() == pdpb::REGIONS_NOT_CONTAIN_ALL_KEY_RANGE) {
+    std::vector<Region> known = Known(lookup);
+    std::erase_if(known, [&range](const Region& region) {
+      return !RangesOverlap(region.begin, region.end, range.start_key(), range.end_key());
+    });
+    return Require(!CoverRange(known, range.start_key(), range.end_key()),
+                   "BatchScanRegions misses a region after " + Printable(range.start_key()) +
+                       ", but the same leader had returned all of them");
+  }
   ORRERY_ASSIGN_OR_RETURN(const std::vector<Region> regions, AuditAll(lookup, response.regions()));
   ORRERY_RETURN_IF_ERROR(RegionAudit::CheckScan(regions, range.start_key(), range.end_key()));
   return Require(CoverRange(regions, range.start_key(), range.end_key()),
@@ -233,12 +281,20 @@ Status RoutingWorkload::Scatter(Step& step) {
 }
 
 Status RoutingWorkload::CheckFinalState(Step& step) {
+  // Regions may go on changing, so the placement driver must only reach the state of this moment.
+  const std::map<RegionId, Region> applied = step.cluster.regions();
+  const auto is_outdated = [&](const Region& region) {
+    const auto found = applied.find(region.id);
+    if (found == applied.end()) return !step.cluster.regions().contains(region.id);
+    const RegionEpoch& epoch = found->second.epoch;
+    return region.epoch.version < epoch.version || region.epoch.conf_version < epoch.conf_version;
+  };
   while (!step.deadline.PassedAt(step.client.runtime.clock.Now())) {
     ORRERY_ASSIGN_OR_RETURN(const std::vector<Region> regions, ReadOverview(step));
-    if (CoverRange(regions, "", "")) return Status::Ok();
+    if (CoverRange(regions, "", "") && std::ranges::none_of(regions, is_outdated)) return Status::Ok();
     step.client.runtime.scheduler.SleepFor(seconds(1));
   }
-  return Status(StatusCode::kTimeout, "the placement driver's regions do not cover all keys");
+  return Status(StatusCode::kTimeout, "the placement driver's regions do not cover all keys, or stay outdated");
 }
 
 }  // namespace orrery

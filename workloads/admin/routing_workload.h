@@ -1,5 +1,7 @@
 #pragma once
 
+#include <optional>
+#include <span>
 #include <vector>
 
 #include "api/keys.h"
@@ -14,7 +16,7 @@ class RoutingWorkload final : public AdminWorkload {
  public:
   static constexpr std::string_view kName = "routing";
   static constexpr std::string_view kLaw =
-      "a returned region is one that existed and fits the request; its epoch never goes back under one PD leader";
+      "a returned region existed and fits the request; under one PD leader it is not forgotten, nor its epoch lowered";
 
   explicit RoutingWorkload(const WorkloadOptions& options) : AdminWorkload(options, "wrong-region") {}
 
@@ -24,7 +26,7 @@ class RoutingWorkload final : public AdminWorkload {
 
  protected:
   Status Perform(Step& step) override;
-  /// Waits until the placement driver's regions cover all keys.
+  /// Waits until the placement driver's regions cover all keys, and are as new as those of the stores.
   Status CheckFinalState(Step& step) override;
 
  private:
@@ -34,9 +36,18 @@ class RoutingWorkload final : public AdminWorkload {
     RegionAudit::Time sent = 0;
     uint64_t elections = 0;
     StoreId member = {};
+
+    /// Empty if an election has overlapped the request.
+    std::optional<RegionAudit::Leadership> Source() const;
   };
 
-  // All but the first two suspend.
+  /// As RegionAudit::Known.
+  std::vector<Region> Known(const Lookup& lookup) const;
+  /// Checks the answer to a lookup by key, which holds one region or none.
+  Status CheckByKey(const Lookup& lookup, std::span<const Region> returned, const Bytes& key, bool previous) const;
+  /// Checks that a region which the answer leaves out is not a known one.
+  Status CheckUnknown(const Lookup& lookup, RegionId id) const;
+  // All but the next two suspend.
   template <class Message>
   Result<Region> Audit(const Lookup& lookup, const Message& message);
   template <class Messages>

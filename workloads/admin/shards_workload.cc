@@ -1,8 +1,11 @@
 #include "workloads/admin/shards_workload.h"
 
 #include <algorithm>
+#include <set>
+#include <string>
 
 #include "api/labels.h"
+#include "api/pd_admin_api.h"
 #include "client/pd_client.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -19,6 +22,10 @@ constexpr Duration kShardsFaultMemory = seconds(20);
 
 const std::string& ShardNumber(const ClusterObserver& cluster, StoreId store) {
   return cluster.configuration().stores.at(store).labels.at(kShardLabel);
+}
+
+const std::string& MachineOf(const ClusterObserver& cluster, StoreId store) {
+  return cluster.configuration().stores.at(store).labels.at("host");
 }
 
 /// The other shard of its machine; invalid if there is none.
@@ -48,6 +55,37 @@ bool HasNeedlessMismatch(const ClusterObserver& cluster, const PdOverview& overv
   });
 }
 
+/// What is missing or extra in the placement of the regions, in words; empty if nothing is.
+std::string FindMisplacedRegion(const ClusterObserver& cluster, const PdOverview& overview) {
+  if (overview.regions.size() != cluster.regions().size()) return "the placement driver keeps listing other regions";
+  for (const RegionOverview& each : overview.regions) {
+    const Region& region = each.region;
+    if (HasNeedlessMismatch(cluster, overview, region)) return ToString(region) + " stays on different shards";
+    std::set<std::string> machines;
+    for (const RegionMember& member : region.members) machines.insert(MachineOf(cluster, member.life.store));
+    const bool has_spare = std::ranges::any_of(overview.stores, [&](const StoreOverview& store) {
+      return store.condition() == StoreCondition::kUp && !machines.contains(MachineOf(cluster, store.store));
+    });
+    const uint32_t wanted = cluster.configuration().replicas;
+    if (region.members.size() > wanted) return ToString(region) + " keeps too many replicas";
+    if (machines.size() < wanted && has_spare) return ToString(region) + " stays on too few machines";
+  }
+  return "";
+}
+
+/// The leader that has acknowledged a move has an operator for it, which is under way or has ended. Suspends.
+Status CheckMoveWasOrdered(WorkloadClient& client, RegionId region, uint64_t id, uint64_t elections,
+                           Deadline deadline) {
+  const StoreId leader = client.pd->believed_leader();
+  const Result<OperatorList> list = client.pd->Call<OperatorList>(PdAdminMethod::kOperators, Bytes(), deadline);
+  ORRERY_RETURN_IF_ERROR(list.status());
+  if (client.observer->Elections() != elections || client.pd->believed_leader() != leader) return Status::Ok();
+  ORRERY_PROBE(client.runtime.probes, "workload.shards.move_checked");
+  const auto found = std::ranges::find(list->operators, id, &OperatorOverview::id);
+  return Require(found != list->operators.end() && found->region == region,
+                 "a move of region " + ToString(region) + " was acknowledged, but it has no such operator");
+}
+
 /// Whether the region is being moved or has changed, or a fault may make the placement driver distrust a store.
 bool MayRefuseMove(const ClusterObserver& cluster, const Region& drawn, StoreId to) {
   const auto present = cluster.regions().find(drawn.id);
@@ -71,8 +109,13 @@ Status ShardsWorkload::Perform(Step& step) {
                         .from = from,
                         .to = SiblingOf(step.cluster, from),
                         .keys = {}};
-  Status asked = step.client.pd->ChangeRegion(wish, step.deadline);
-  if (asked.ok()) ORRERY_PROBE(step.client.runtime.probes, "workload.shards.moved");
+  const uint64_t elections = step.cluster.Elections();
+  const Result<uint64_t> id = step.client.pd->Call<uint64_t>(PdMethod::kChangeRegion, EncodePd(wish), step.deadline);
+  if (id.ok()) {
+    ORRERY_PROBE(step.client.runtime.probes, "workload.shards.moved");
+    return CheckMoveWasOrdered(step.client, region.id, *id, elections, step.deadline);
+  }
+  Status asked = id.status();
   const StatusCode code = asked.code();
   if (code != StatusCode::kConflict && code != StatusCode::kNotFound && code != StatusCode::kAlreadyExists)
     return asked;
@@ -84,12 +127,9 @@ Status ShardsWorkload::CheckFinalState(Step& step) {
   Runtime& runtime = step.client.runtime;
   while (true) {
     ORRERY_ASSIGN_OR_RETURN(const PdOverview overview, step.client.pd->Overview(step.deadline));
-    const auto found = std::ranges::find_if(overview.regions, [&](const RegionOverview& each) {
-      return HasNeedlessMismatch(step.cluster, overview, each.region);
-    });
-    if (found == overview.regions.end()) return Status::Ok();
-    ORRERY_RETURN_IF_ERROR(Require(!step.deadline.PassedAt(runtime.clock.Now() + 2 * kShardsLookPause),
-                                   ToString(found->region) + " stays on different shards"));
+    const std::string misplaced = FindMisplacedRegion(step.cluster, overview);
+    if (misplaced.empty()) return Status::Ok();
+    ORRERY_RETURN_IF_ERROR(Require(!step.deadline.PassedAt(runtime.clock.Now() + 2 * kShardsLookPause), misplaced));
     runtime.scheduler.SleepFor(kShardsLookPause);
   }
 }

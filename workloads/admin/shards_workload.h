@@ -8,7 +8,8 @@ namespace orrery {
 class ShardsWorkload final : public AdminWorkload {
  public:
   static constexpr std::string_view kName = "shards";
-  static constexpr std::string_view kInvariant = "every region ends on shards of one number, if its machines have them";
+  static constexpr std::string_view kInvariant =
+      "every region ends with all its replicas, on different machines and on shards of one number";
 
   explicit ShardsWorkload(const WorkloadOptions& options) : AdminWorkload(options, "mismatched-shards") {}
 
