@@ -21,6 +21,7 @@ TEST_CASE("MembershipLaw: what was carried out stands") {
   CHECK(law.Check(With({1, 2})) ==
         "nobody asked for another change, but the members were peer 1 on store 1 as voter; peer 2 on store 2 as voter; "
         "peer 3 on store 3 as voter; and are peer 1 on store 1 as voter; peer 2 on store 2 as voter;");
+  CHECK_FALSE(law.Check(With({1, 2, 3, 4})).empty());
   CHECK_FALSE(law.Check(With({1, 2, 13})).empty());  // The same store as another peer.
   CHECK_FALSE(law.Check(With({1, 2, 3}, MemberRole::kLearner)).empty());
   law.Carried(With({1, 2}));

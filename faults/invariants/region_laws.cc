@@ -205,6 +205,11 @@ std::string RegionLaws::Gap() const {
       return "behind " + ToString(region) + (last ? " there is nothing" : " comes " + ToString(*by_key[i + 1]));
     }
     if (std::string missing = MissingReplica(region); !missing.empty()) return missing;
+    for (const auto& [store, replicas] : held_) {
+      const auto held = replicas.find(region.id);
+      if (held == replicas.end() || held->second.region.members.empty() || region.MemberOn(store) != nullptr) continue;
+      return fmt::format("store {} still holds a replica of {}, which has removed it", store.value(), ToString(region));
+    }
   }
   return MergeLeftover();
 }

@@ -110,6 +110,28 @@ TEST_CASE("RegionLaws: a gap, a member without its replica, and a store that gav
   CHECK(missing.broken.empty());
 }
 
+TEST_CASE("RegionLaws: a replica that stays after its removal is seen") {
+  Judged judged;
+  judged.HoldAll(Make(2, 1, "", ""));
+  judged.HoldAll(Make(2, 1, "", "", {1, 2}, 2));
+  CHECK(judged.laws.Gap().find("store 3 still holds") != std::string::npos);
+  judged.laws.OnDestroyed(StoreId(3), RegionId(2));
+  CHECK(judged.laws.Gap().empty());
+}
+
+TEST_CASE("RegionLaws: a replica has keys or members too few, or too many, for its epoch") {
+  const auto beside = [](const Region& other) {
+    Judged judged;
+    judged.Hold(1, Make(5, 3, "a", "m"));
+    judged.Hold(2, other);
+    return judged.broken;
+  };
+  for (const char* end : {"l", "n"}) CHECK(beside(Make(5, 3, "a", end)) == "region-epoch/range");
+  CHECK(beside(Make(5, 3, "a", "m", {1, 2})) == "region-epoch/members");
+  CHECK(beside(Make(5, 3, "a", "m", {1, 2, 3, 4})) == "region-epoch/members");
+  CHECK(beside(Make(5, 4, "a", "n")) == "region-merge/growth");
+}
+
 }  // namespace
 TEST_CASE("RegionLaws: a region may grow by its left neighbour, which then has to go") {
   Judged judged;

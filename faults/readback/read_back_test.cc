@@ -7,6 +7,7 @@
 #include <functional>
 #include <string>
 
+#include "faults/readback/checked_reads.h"
 #include "faults/readback/leftovers.h"
 #include "faults/recovery/offline_tool.h"
 #include "faults/scenario/run_features.h"
@@ -187,11 +188,67 @@ TEST_CASE("Read-back: a running engine loses or gains a row") {
   }
 }
 
+TEST_CASE("Read-back: an unsynced batch survives with a change too few, or with an older row too many") {
+  const auto violation_after = [](const WriteBatch& tampering) {
+    ReadBackScene scene;
+    scene.Run([](Engine& engine) {
+      PutThreeRows(engine);
+      WriteBatch batch = BatchThatPuts(kPlainFamily, "k2", "v");
+      batch.Delete(kPlainFamily, "k3");
+      CHECK(engine.Apply(batch).ok());
+    });
+    scene.Tamper(tampering);
+    scene.Run();
+    return scene.violation;
+  };
+  CHECK(violation_after(BatchThatDeletes(kPlainFamily, "k2")) == "stored-prefix/");
+  CHECK(violation_after(BatchThatPuts(kPlainFamily, "k3", "v")) == "stored-prefix/");
+}
+
+TEST_CASE("Read-back: a scan skips a row, repeats one, or leaves its range") {
+  WrittenRows rows;
+  for (const char* key : {"k1", "k3", "k5", "k7"}) rows.Apply(BatchThatPuts(kPlainFamily, key, "v"));
+  const auto move_to = [&](bool forward, ByteView key) {
+    std::string violation;
+    const ViolationSink report = [&](const std::string& name, const std::string&, const std::string& kind) {
+      violation = name + "/" + kind;
+    };
+    ReadCheck(rows.Present(), ReadCheck::LogRows::kJudged, report)
+        .OnMove({kPlainFamily, "k0", "k8"}, {.forward = forward, .key = forward ? "k1" : "k7", .includes_key = false},
+                ReadCheck::Row{key, "v"}, false);
+    return violation;
+  };
+  for (const bool forward : {true, false}) {
+    CHECK(move_to(forward, forward ? "k3" : "k5").empty());
+    CHECK(move_to(forward, forward ? "k5" : "k3") == "stored-row/missing");
+    CHECK(move_to(forward, forward ? "k2" : "k6") == "stored-row/extra");
+    CHECK(move_to(forward, forward ? "k1" : "k7") == "stored-row/order");
+    CHECK(move_to(forward, forward ? "k9" : "a") == "stored-row/order");
+  }
+}
+
+TEST_CASE("Read-back: a write into the range of an unfinished import is named") {
+  WrittenRows rows;
+  const auto import = rows.BeginImport({{kPlainFamily, "k0", "k9"}}, {}, WriteBatch());
+  CHECK_FALSE(rows.Apply(BatchThatPuts(kPlainFamily, "k9", "v")).has_value());
+  CHECK(rows.Apply(BatchThatPuts(kPlainFamily, "k1", "v")).has_value());
+  CHECK(rows.Apply(BatchThatDeletes(kPlainFamily, "k1")).has_value());
+}
+
+TEST_CASE("Read-back: an open leaves an import unfinished") {
+  ReadBackScene scene;
+  scene.after_open = [&](Runtime&) {
+    CHECK(scene.unchecked->Apply(BatchThatPuts(ColumnFamily::kMeta, Bytes(kImportPrefix) + "1", "v")).ok());
+  };
+  scene.Run();
+  CHECK(scene.violation == "stored-leftover/import");
+}
+
 TEST_CASE("Read-back: an open leaves a file or a row behind") {
   const auto violation_with = [](const std::string& path) {
     ReadBackScene scene;
     scene.after_open = [&](Runtime& runtime) {
-      CHECK(runtime.disk.MakeDirectory("engine.import").ok());
+      CHECK(runtime.disk.MakeDirectory(path.substr(0, path.find('/'))).ok());
       CHECK(runtime.disk.WriteFileDurably(path, "content").ok());
     };
     scene.Run();
@@ -199,6 +256,7 @@ TEST_CASE("Read-back: an open leaves a file or a row behind") {
   };
   CHECK(violation_with("engine.import/1-1.sst") == "stored-leftover/staged-file");
   CHECK(violation_with("engine/000999.sst") == "stored-leftover/table");
+  CHECK(violation_with("quarantine.tmp/IDENT") == "stored-leftover/quarantine");
 
   ReadBackScene scene;
   scene.Run([](Engine& engine) { CHECK(engine.Apply(BatchThatPuts(ColumnFamily::kLock, "k", "v")).ok()); });

@@ -84,6 +84,7 @@ void CheckPlacementIndex(const Inspection& at) {
   at.rules.ClaimedAtMost("unsafe-operators", static_cast<uint64_t>(unsafe), 0);
   const auto is_right = [&](const auto& entry) { return entry.second == rebuilt.Of(entry.first); };
   const auto& stores = view.index().stores();
+  at.rules.Derived("placement-index-stores", stores.size(), rebuilt.stores().size());
   at.rules.Derived("placement-index-stores", stores.size(),
                    static_cast<uint64_t>(std::ranges::count_if(stores, is_right)));
 }

@@ -406,6 +406,36 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: replicas and logs") {
   CHECK(With(logs.Find(kPdRegion)->cache_.first_, LogIndex(kHuge)) == "state-derived/log-cache-end");
 }
 
+TEST_CASE_FIXTURE(InspectedStore, "StateChecker: the opposite mistake in each exact value") {
+  RegionIndex& index = data().pd_leader()->coordinator_->view_.index_;
+  CHECK(With(index.weight_, kHuge) == "state-derived/placement-weight");
+  CHECK(With(index.stores_, {}) == "state-derived/placement-index-stores");
+  CHECK(WithEntry(index.stores_, StoreId(9)) == "state-derived/placement-index-stores");
+  CHECK(With(store().budgets_.log_bytes.used_, 0) == "state-held/log-bytes");
+  CHECK(WithEntry(store().ranges_.begins_, kPdRegion) == "state-held/claimed-ranges");
+  CHECK(With(peer().applied_term_, Term()) == "state-derived/leadership-term");
+  LogStore& logs = data().directory().logs();
+  CHECK(With(logs.cache_bytes_, 0) == "state-derived/log-cache-bytes");
+  LogIndex& first_cached = logs.Find(kPdRegion)->cache_.first_;
+  CHECK(With(first_cached, first_cached.Previous()) == "state-derived/log-cache-end");
+
+  auto& proposals = peer().proposals_.waiting_;
+  CHECK(After([&] { proposals.emplace_back().command = "uncounted"; }) == "state-held/proposal-bytes");
+  proposals.pop_back();
+  auto& batches = data().directory().committer().sync_.queue;
+  CHECK(After([&] { batches.emplace_back().bytes = 1; }) == "state-held/commit-queue-bytes");
+  batches.pop_back();
+  auto& led = data().transactional().led_;
+  CHECK(After([&] { led[RegionId(kHuge)] = led.begin()->second; }) == "state-derived/txn-leaderships");
+  led.erase(RegionId(kHuge));
+  decltype(data().raw().led_)::node_type taken;
+  CHECK(After([&] { taken = data().raw().led_.extract(peer().region_id()); }) == "state-derived/raw-leaderships");
+  data().raw().led_.insert(std::move(taken));
+
+  machine().memory_.sessions_[WriteSession()];
+  CHECK(With(machine().memory_.sessions_, {}) == "replica-divergence/beside-data");
+}
+
 TEST_CASE_FIXTURE(InspectedStore, "StateChecker: Redis") {
   RedisService& redis = layers().protocols.redis_.value();
   CHECK(With(redis.door_->load_.input_bytes, 1) == "state-held/redis-input-bytes");

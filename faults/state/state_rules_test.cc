@@ -41,6 +41,14 @@ TEST_CASE_FIXTURE(Ruled, "StateRules: one too few and one too many") {
   CHECK(verdicts(&StateRules::ClaimedAtLeast) == Names{"state-claimed", "", ""});
 }
 
+TEST_CASE_FIXTURE(Ruled, "StateRules: a resource needs a holder, but a holder need not have taken anything yet") {
+  rules.Held("item", 0, 1);
+  rules.Held("item", 1, 1);
+  CHECK(invariant.empty());
+  rules.Held("item", 1, 0);
+  CHECK(invariant == "state-held");
+}
+
 TEST_CASE_FIXTURE(Ruled, "StateRules: a follower may lag, but must reach each target in time") {
   StateLag lag;
   const Duration limit = StateRules::kFollowsWithin;
