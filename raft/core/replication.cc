@@ -123,8 +123,12 @@ bool Raft::SendAppend(Progress& progress, bool even_if_empty) {
 
 /// Legal: a snapshot may always stand for entries, also for some that are on their way.
 bool Raft::PrefersSnapshot(const Progress& progress) const {
-  if (progress.state != ProgressState::kReplicate || progress.match >= log_.applied()) return false;
-  return options_->probes != nullptr && options_->probes->Buggify("raft.replication.early_snapshot", 0.001);
+  if (options_->probes == nullptr || progress.match >= log_.applied()) return false;
+  if (progress.state == ProgressState::kReplicate) {
+    return options_->probes->Buggify("raft.replication.early_snapshot", 0.001);
+  }
+  // A follower that has missed entries then skips them, however few they are and whatever they do.
+  return progress.match > LogIndex() && options_->probes->Buggify("raft.replication.snapshot_for_gap", 0.3);
 }
 
 bool Raft::OnUnreadable(Progress& progress, Status status) {
