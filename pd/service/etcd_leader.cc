@@ -109,6 +109,8 @@ void EtcdLeader::Run() {
 /// The state stays as it is while this suspends: only this fiber changes it, and a successor's entries are applied
 /// after OnLeadershipEnds has killed the fiber.
 Result<bool> EtcdLeader::RunBatch(EtcdLessor& lessor) {
+  // Legal: a slow commit also makes requests and expiries wait, and then share a batch.
+  if (runtime_.probes.Buggify("pd.etcd.late_batch", 0.5)) runtime_.scheduler.SleepFor(milliseconds(150));
   const uint64_t floor_ms = std::max(machine_of_().state().timeline().revision_floor_ms, cold_start_ms_);
   EtcdDraft draft(machine_of_().etcd(), EtcdRevisionAt(floor_ms));
   const bool forgets_early = runtime_.probes.Buggify("pd.etcd.short_history", 0.02);  // Legal: no length is promised.
