@@ -183,13 +183,15 @@ class SecureDev(AccessCase):
         self.assertIn("access denied: user app lacks", done.output + done.errors)
 
     def check_pd_pages(self, port):
-        def status(user, page):
+        def status(user, page, root="/pd/api/v1/"):
             connection = http.client.HTTPSConnection("127.0.0.1", port, timeout=60, context=self.context(user))
-            return status_of(connection, "/pd/api/v1/" + page)
+            return status_of(connection, root + page)
 
         self.assertEqual(status("stranger", "ping"), 200)
         for page in ("version", "status", "members", "health", "min-resolved-ts", "stores", "regions"):
             self.assertEqual((status("stranger", page), status("app", page)), (403, 200), page)
+        self.assertEqual([status(user, "version", "/") for user in ("stranger", "app")], [403, 200])
+        self.until("etcd's page says that the member is healthy", lambda: status("stranger", "health", "/") == 200)
 
     def check_bad_input(self):
         before = self.ok("ctl role list").output + self.ok("ctl user list").output

@@ -200,7 +200,8 @@ class Reading(InspectCase):
         self.copy()
         stats = self.answer("stats")
         incarnation = f"{stats['incarnation']:016x}"
-        self.assertIn(f"incarnation {incarnation}, prepared for cluster version {stats['format']}\n", self.inspect("stats").output)
+        self.assertIn(f"incarnation {incarnation}, prepared for cluster version {stats['format']}\n",
+                      self.inspect("stats").output)
         self.assertEqual([stats["incarnation_hex"], self.answer("regions")[0]["peers"][0]["incarnation_hex"]], [incarnation] * 2)
 
     def test_scans_across_regions(self):
