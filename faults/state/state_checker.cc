@@ -5,6 +5,8 @@
 
 #include "faults/invariants/oracles.h"
 #include "faults/state/component_checks.h"
+#include "faults/state/lease_checks.h"
+#include "faults/state/read_cache_checks.h"
 #include "server/node/store_data.h"
 #include "sim/world.h"
 
@@ -56,6 +58,7 @@ class StateChecker::State {
       const bool has_started = std::exchange(process.boot, boot) != boot;
       if (has_started) {
         process.history = {};
+        process.leases = {};
         // A lease may count on what this store has promised before, and ends soon.
         for (auto& [other, its] : processes_) its.has_news_of_followers = true;
       }
@@ -74,6 +77,8 @@ class StateChecker::State {
     size_t visit_credit = 0;
     uint64_t visits = 0;
     ProcessHistory history;
+    EtcdLeaseWatch leases;
+    RedisCacheWatch redis_caches;
   };
 
   /// Nothing unless the store serves.
@@ -114,6 +119,8 @@ class StateChecker::State {
     CheckLedRegions(at);
     CheckResolvedMarks(at);
     CheckRedis(at);
+    process.redis_caches.Look(at);
+    process.leases.Look(at);
 
     if (!everything && process.visits % kVisitsPerComparison != 0) return;
     CheckLeaders(at);
@@ -122,6 +129,7 @@ class StateChecker::State {
     if (!rebuilds) return;
     CheckLogCache(at);
     CheckPlacementIndex(at);
+    CheckEtcdAttachments(at);
     if (is_healed_) CheckProgress(at);
   }
 

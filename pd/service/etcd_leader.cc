@@ -96,7 +96,7 @@ Instant EtcdLeader::OldestArrival() const {
 void EtcdLeader::Run() {
   const Random ids = runtime_.random.Split("etcd leases").Split(term_.value());
   for (uint64_t attempt = 0;; ++attempt) {
-    EtcdLessor lessor(machine_of_().etcd(), runtime_.clock.Now(), ids.Split(attempt));
+    EtcdLessor& lessor = lessor_.emplace(machine_of_().etcd(), runtime_.clock.Now(), ids.Split(attempt));
     for (Result<bool> worked = RunBatch(lessor); worked.ok(); worked = RunBatch(lessor)) {
       if (!*worked)
         (void)submitted_.AwaitUntil(Deadline::At(lessor.next_expiry()),

@@ -4,8 +4,10 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 
 #include "api/proto/etcdcallpb.pb.h"
+#include "pd/etcd/etcd_lessor.h"
 #include "raft/region/leadership.h"
 #include "runtime/base/callback.h"
 #include "runtime/fiber/mutex.h"
@@ -13,8 +15,6 @@
 
 namespace orrery {
 
-class EtcdDraft;
-class EtcdLessor;
 class PdMachine;
 struct Runtime;
 
@@ -81,6 +81,7 @@ class EtcdLeader final : public LeadershipListener {
   size_t queued_bytes_ = 0;
   std::map<uint64_t, SeenWrites> seen_;  ///< By sender, in this term.
   Condition submitted_{"etcd requests"};
+  std::optional<EtcdLessor> lessor_;  ///< Of the latest leadership, once its fiber has begun.
   Task loop_;
 };
 

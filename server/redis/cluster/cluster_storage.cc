@@ -16,7 +16,7 @@
 namespace orrery {
 namespace {
 
-class ClusterStorage final : public RedisStorage {
+class ClusterStorage final : public RedisStorage, public RedisOpenTransactions {
  public:
   ClusterStorage(Runtime& runtime, RpcClient& rpc, PdClient& pd, ClientOptions options, RedisLocalLeaders* leaders)
       : runtime_(runtime), rpc_(rpc), pd_(pd), client_(runtime, rpc, pd, std::move(options)), leaders_(leaders) {}
@@ -25,8 +25,9 @@ class ClusterStorage final : public RedisStorage {
     const ScopedStage stage("timestamp");
     ORRERY_ASSIGN_OR_RETURN(const Timestamp start,
                             leaders_ != nullptr ? leaders_->TakeTimestamp(deadline) : client_.Now(deadline));
-    return std::unique_ptr<RedisStorageTransaction>(
-        std::make_unique<RedisClusterTransaction>(client_, leaders_, start));
+    auto transaction = std::make_unique<RedisClusterTransaction>(client_, leaders_, start);
+    open_transactions.PushBack(transaction.get());
+    return std::unique_ptr<RedisStorageTransaction>(std::move(transaction));
   }
   std::unique_ptr<RedisStorageTransaction> BeginUntimed() override {
     return leaders_ == nullptr ? nullptr : leaders_->BeginUntimed();

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/transaction.h"
+#include "runtime/fiber/intrusive_list.h"
 #include "server/redis/cluster/local_leaders.h"
 
 namespace orrery {
@@ -39,6 +40,8 @@ class RedisClusterTransaction final : public RedisStorageTransaction {
   RedisCommitId CommitId() const override;
   void Release() override;
 
+  ListHook open_hook;  ///< For RedisOpenTransactions.
+
  private:
   using Row = std::optional<Bytes>;
 
@@ -64,6 +67,11 @@ class RedisClusterTransaction final : public RedisStorageTransaction {
   bool frees_space_ = false;
   size_t put_bytes_ = 0;
   size_t rewrite_allowance_ = 0;
+};
+
+/// A base of the cluster's RedisStorage, through which the simulator's checks find its transactions.
+struct RedisOpenTransactions {
+  IntrusiveList<RedisClusterTransaction, &RedisClusterTransaction::open_hook> open_transactions;
 };
 
 /// As RedisStorage::Settle.
