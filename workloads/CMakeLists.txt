@@ -12,14 +12,14 @@ orrery_library(orrery_workloads
           txn/abandon_workload.cc txn/abort_audit.cc txn/audited_commit.cc txn/bulk_workload.cc txn/foreign_workload.cc
           txn/hot_lock_workload.cc txn/keyspaces_workload.cc txn/ledger_workload.cc txn/overtaken_workload.cc
           txn/protocol_client.cc txn/protocol_reads.cc txn/protocol_writes.cc txn/stepwise_workload.cc txn/version_ledger.cc
-          backup/backup_operator.cc backup/backup_workload.cc backup/raw_history.cc
-          etcd/etcd_ledger.cc etcd/etcd_workload.cc
-          feed/erasable_keys.cc feed/feed_consumer.cc feed/feed_follower.cc feed/feed_workload.cc
+          backup/backup_operator.cc backup/backup_workload.cc backup/job_hold.cc backup/raw_history.cc
+          etcd/etcd_episode.cc etcd/etcd_ledger.cc etcd/etcd_model.cc etcd/etcd_workload.cc
+          feed/erasable_keys.cc feed/feed_consumer.cc feed/feed_follower.cc feed/feed_position.cc feed/feed_workload.cc
           sql/analyze.cc sql/cell.cc sql/expression.cc sql/select.cc sql/sql_workload.cc sql/table.cc
           admin/admin_workload.cc admin/gc_client.cc admin/key_limit_workload.cc admin/late_copies.cc admin/metadata_workload.cc
           admin/settings_workload.cc admin/shards_workload.cc admin/upgrade_workload.cc
           admin/region_audit.cc admin/routing_workload.cc admin/safe_point_workload.cc admin/topology_checks.cc
-          admin/v1_routing.cc
+          admin/undisturbed.cc admin/v1_routing.cc
           access/access_workload.cc access/open_streams.cc access/revocation_rounds.cc access/tenant_requests.cc access/tenants.cc
           requests/admin_requests.cc requests/episode.cc requests/episode_runner.cc requests/grant_model.cc
           requests/granted_areas.cc requests/message_fields.cc
@@ -30,7 +30,8 @@ orrery_library(orrery_workloads
             orrery_watch_proto
             nlohmann_json::nlohmann_json)
 orrery_test(orrery_workloads_test
-  SOURCES backup/raw_history_test.cc etcd/etcd_ledger_test.cc feed/erasable_keys_test.cc
+  SOURCES backup/job_hold_test.cc backup/raw_history_test.cc etcd/etcd_ledger_test.cc etcd/etcd_model_test.cc
+          feed/erasable_keys_test.cc feed/feed_position_test.cc requests/raw_limits_test.cc
           timestamp_workload_test.cc txn/package_row_test.cc values_test.cc
           txn/abort_audit_test.cc txn/version_ledger_test.cc vanishing_values_test.cc admin/region_audit_test.cc
   LIBRARIES orrery_workloads)

@@ -85,7 +85,7 @@ std::vector<WorkloadRow> WorkloadTable() {
       RowOf<OvertakenWorkload>({kPut, kRecall, kResend, kSuspend, kResume}),
       RowOf<ForeignWorkload>(
           {kPut, kReadReplica, kReadLatest, kReadCommitted, kAssert, kCleanUp, kResolve, kDelete, kClaim}),
-      RowOf<RequestsWorkload>({kTransact, kPut, kInspect}),
+      RowOf<RequestsWorkload>({kTransact, kPut, kInspect, kHold, kImport}),
       RowOf<StepwiseWorkload>({kTransact}),
       RowOf<KeyspacesWorkload>({kPut, kGet}),
       RowOf<BackupWorkload>({kBackUp, kPut, kAdd}),
@@ -101,7 +101,7 @@ std::vector<WorkloadRow> WorkloadTable() {
       RowOf<KeyLimitWorkload>({kInspect, kLimit, kPut}),
       RowOf<SettingsWorkload>({kInspect, kPut}),
       RowOf<ShardsWorkload>({kScatter}, ShardsWorkload::kInvariant),
-      RowOf<EtcdWorkload>({kGet, kRecall, kPut, kDelete, kSwap, kHold, kReadAll, kInspect, kBackUp},
+      RowOf<EtcdWorkload>({kGet, kRecall, kPut, kDelete, kSwap, kHold, kReadAll, kInspect, kBackUp, kTransact},
                           EtcdWorkload::kInvariant),
       RowOf<UpgradeWorkload>({kInspect, kAdvance}),
       RowOf<AccessWorkload>({kSwitch, kSuspend, kReadAll, kGet, kPut, kTransact, kReadGroup, kResolve, kAdd, kInspect,

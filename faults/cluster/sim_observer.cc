@@ -26,7 +26,10 @@ bool SimObserver::WasMemoryShort() const {
 }
 
 uint64_t SimObserver::Injections(std::string_view site) const {
-  return cluster_.world().BuggifyHits()[std::string(site)];
+  if (!site.ends_with('.')) return cluster_.world().BuggifyHits()[std::string(site)];
+  uint64_t all = 0;
+  for (const auto& [name, hits] : cluster_.world().ProbeHits()) all += name.starts_with(site) ? hits : 0;
+  return all;
 }
 
 uint64_t SimObserver::DiskLosses(StoreId store) const {

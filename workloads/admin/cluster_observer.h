@@ -39,7 +39,8 @@ class ClusterObserver {
   virtual bool HadBorderIn(ByteView first, ByteView last) const = 0;
   /// Whether a fault has made any store short of memory so far.
   virtual bool WasMemoryShort() const = 0;
-  /// How often the Buggify site of that name has taken its unusual path, in any process.
+  /// How often the Buggify site of that name has taken its unusual path, in any process. "error." and "timeout." stand
+  /// for all failing calls and all short timeouts.
   virtual uint64_t Injections(std::string_view site) const = 0;
   /// Whether a disk reports little free space, or did so recently that an answer may still say so.
   virtual bool IsSpaceLow() const = 0;

@@ -43,7 +43,7 @@ Status MetadataWorkload::Perform(Step& step) {
     case OperationKind::kAdd: return CreateKeyspace(step);
     case OperationKind::kDelete: return FillAndDeleteKeyspace(step);
     case OperationKind::kLookUp: return step.client.pd_gateway == nullptr ? ListKeyspaces(step) : LoadKeyspace(step);
-    default: return CheckTopology(step.client, step.draw, step.deadline);
+    default: return CheckTopology(step.client, registered_, step.draw, step.deadline);
   }
 }
 

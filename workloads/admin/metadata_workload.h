@@ -52,6 +52,7 @@ class MetadataWorkload final : public AdminWorkload {
   Keyspaces keyspaces_;                ///< Without those that are made to be deleted.
   std::set<std::string> unrequested_;  ///< The workload's names that nobody has tried to create yet.
   std::set<uint32_t> deleted_;
+  std::set<StoreId> registered_;
   std::map<uint32_t, uint32_t> deleting_;  ///< By client: the keyspace whose deletion has begun without an end.
 };
 

@@ -24,15 +24,23 @@ using StoreLabels = std::map<std::string, std::string>;
 /// One request about the topology. Methods whose names begin with Ask suspend.
 class TopologyCheck {
  public:
-  TopologyCheck(WorkloadClient& client, Random& draw, Deadline deadline)
-      : client_(client), expected_(client.observer->configuration()), draw_(draw), deadline_(deadline) {}
+  TopologyCheck(WorkloadClient& client, std::set<StoreId>& registered, Random& draw, Deadline deadline)
+      : client_(client),
+        expected_(client.observer->configuration()),
+        registered_(registered),
+        draw_(draw),
+        deadline_(deadline) {}
 
   Status AskNativeStore() {
     const StoreId id = DrawStore();
+    const bool was_shown = registered_.contains(id);
     const Result<StoreDetail> store =
         client_.pd->Call<StoreDetail>(PdAdminMethod::kShowStore, EncodePd(id.value()), deadline_);
-    if (store.code() == StatusCode::kNotFound) return CheckMayBeUnknown(id);
+    if (store.code() == StatusCode::kNotFound) {
+      return was_shown ? Require(false, "store " + ToString(id) + " is unknown again") : CheckMayBeUnknown(id);
+    }
     ORRERY_RETURN_IF_ERROR(store.status());
+    registered_.insert(id);
     return CheckLabels(id, store->labels);
   }
 
@@ -195,6 +203,7 @@ class TopologyCheck {
 
   WorkloadClient& client_;
   const ClusterObserver::Configuration& expected_;
+  std::set<StoreId>& registered_;
   Random& draw_;
   Deadline deadline_;
   StoreId member_;  ///< Who answered last.
@@ -225,13 +234,13 @@ std::string FindUnspreadRegion(const PdOverview& overview, const ClusterObserver
 
 }  // namespace
 
-Status CheckTopology(WorkloadClient& client, Random& draw, Deadline deadline) {
+Status CheckTopology(WorkloadClient& client, std::set<StoreId>& registered, Random& draw, Deadline deadline) {
   constexpr Status (TopologyCheck::*kRequests[])() = {&TopologyCheck::AskNativeStore,  &TopologyCheck::AskStore,
                                                       &TopologyCheck::AskAllStores,    &TopologyCheck::AskMembers,
                                                       &TopologyCheck::AskEtcdMembers,  &TopologyCheck::AskCluster,
                                                       &TopologyCheck::AskStoresPage,   &TopologyCheck::AskMembersPage,
                                                       &TopologyCheck::AskBootstrapped, &TopologyCheck::AskResolvedPage};
-  TopologyCheck check(client, draw, deadline);
+  TopologyCheck check(client, registered, draw, deadline);
   if (client.pd_gateway == nullptr) return check.AskNativeStore();
   return (check.*kRequests[draw.Below(std::size(kRequests))])();
 }

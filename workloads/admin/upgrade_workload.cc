@@ -2,6 +2,8 @@
 
 #include "client/inspect.h"
 #include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -9,6 +11,7 @@ namespace {
 
 constexpr OperationKind kUpgradeMix[] = {OperationKind::kInspect, OperationKind::kInspect, OperationKind::kInspect,
                                          OperationKind::kInspect, OperationKind::kInspect, OperationKind::kAdvance};
+constexpr Duration kFinalizationRetryPause = milliseconds(200);
 
 }  // namespace
 
@@ -71,15 +74,17 @@ Status UpgradeWorkload::Finalize(Step& step) {
 
 /// Once nothing fails, only an old or absent store may keep the version from rising.
 Status UpgradeWorkload::CheckFinalState(Step& step) {
-  ORRERY_ASSIGN_OR_RETURN(const UpgradeStatus before, Show(step));
-  if (!before.CheckReady().ok()) return Status::Ok();
-  const Status finalized = Finalize(step);
-  // A store may be refused as busy, or be restarted, even now; then nothing has begun.
-  if (finalized.code() == StatusCode::kUnavailable || finalized.code() == StatusCode::kVersionMismatch) {
-    return Status::Ok();
+  for (Runtime& runtime = step.client.runtime;; runtime.scheduler.SleepFor(kFinalizationRetryPause)) {
+    ORRERY_ASSIGN_OR_RETURN(const UpgradeStatus before, Show(step));
+    if (!before.CheckReady().ok()) return Status::Ok();
+    Status finalized = Finalize(step);
+    if (finalized.ok()) return Show(step).status();
+    // A store may be refused as busy, or be restarted, even now, but not for ever.
+    if (finalized.code() != StatusCode::kUnavailable && finalized.code() != StatusCode::kVersionMismatch) {
+      return finalized;
+    }
+    if (step.deadline.PassedAt(runtime.clock.Now())) return {StatusCode::kTimeout, finalized.ToString()};
   }
-  ORRERY_RETURN_IF_ERROR(finalized);
-  return Show(step).status();
 }
 
 }  // namespace orrery

@@ -1,12 +1,17 @@
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "api/backup_rows.h"
 #include "client/backup/fence_job.h"
 #include "client/kv_client.h"
+#include "client/pd_client.h"
 #include "client/transaction.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "workloads/admin/undisturbed.h"
 #include "workloads/backup/backup_workload.h"
+#include "workloads/backup/job_hold.h"
 #include "workloads/backup/prefix_scope.h"
 #include "workloads/values.h"
 
@@ -21,6 +26,7 @@ constexpr double kInterruptShare = 0.35;
 constexpr double kAbortShare = 0.3;
 /// Short, so that interrupted backups also find their state gone.
 constexpr std::array<Duration, 2> kBackupHolds = {seconds(1), seconds(4)};
+constexpr Duration kHoldsPatience = milliseconds(200);
 constexpr std::array<uint64_t, 3> kRowsPerRequest = {1, 2, 8};
 
 }  // namespace
@@ -79,7 +85,7 @@ Status BackupWorkload::BackUp(Step& step, backup::Cluster& cluster, const backup
                                      .scope = ScopeIn(Keyspace()),
                                      .raw_per_key = is_per_key_,
                                      .hold = kBackupHolds.at(step.draw.Below(kBackupHolds.size()))};
-  ORRERY_ASSIGN_OR_RETURN(backup::Manifest manifest, backup::CreateBackup(cluster, repository_, create));
+  ORRERY_ASSIGN_OR_RETURN(backup::Manifest manifest, CreateAndCheckHold(step, cluster, create));
   has_backup_ = true;
   const Timestamp began = std::exchange(backup_began_, Timestamp());
   if (manifest.at < began) return Violation("backup " + manifest.id + " shows a time before it was asked for");
@@ -95,6 +101,43 @@ Status BackupWorkload::BackUp(Step& step, backup::Cluster& cluster, const backup
   target->manifest = std::move(manifest);
   restoring_ = targets_.emplace_back(std::move(target));
   return Status::Ok();
+}
+
+Result<backup::Manifest> BackupWorkload::CreateAndCheckHold(Step& step, backup::Cluster& cluster,
+                                                            backup::CreateOptions create) {
+  WorkloadClient& client = step.client;
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp began, cluster.Now());
+  const Undisturbed undisturbed(client);
+  bool has_one_state = true;
+  // It tells of a resumed backup and of a new state. Only without them are all requests for the hold known.
+  create.notice = [&has_one_state](const std::string&) { has_one_state = false; };
+  Result<backup::Manifest> created = backup::CreateBackup(cluster, repository_, create);
+  objects_.set_has_error_sites(false);
+  const Deadline soon = Deadline::After(client.runtime.clock.Now(), kHoldsPatience);
+  const Result<GcOverview> gc = client.pd->Call<GcOverview>(PdAdminMethod::kGc, Bytes(), soon);
+  if (!gc.ok()) return created;
+  if (created.ok()) {
+    const bool is_left = std::ranges::count(gc->services, "backup-" + created->id, &ServiceOverview::service) > 0;
+    // A renewal that is under way may overtake the release, but not every time.
+    holds_left_ = is_left ? holds_left_ + (undisturbed.holds() ? 1 : 0) : 0;
+    return holds_left_ < 2 ? created : Violation("the finished backup " + created->id + " has left its hold");
+  }
+  // After a failure of the object store, it cannot know that its progress is saved.
+  if (!has_one_state || MemoryObjectStore::IsInjected(created.status())) return created;
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<backup::BackupName> names, repository_.List());
+  for (const backup::BackupName& name : names) {
+    if (name.finished) continue;
+    ORRERY_ASSIGN_OR_RETURN(const backup::Manifest draft, repository_.Load(name));
+    if (draft.at < began) continue;
+    ORRERY_PROBE(client.runtime.probes, "workload.backup.hold_checked");
+    const JobHold hold{.name = "backup-" + draft.id,
+                       .earliest = began,
+                       .latest = draft.at,
+                       .lifetime = create.hold,
+                       .valid_until_ms = PhysicalMs(began) + static_cast<uint64_t>(create.hold / milliseconds(1))};
+    if (const std::string wrong = hold.Judge(*gc); !wrong.empty()) return Violation(wrong);
+  }
+  return created;
 }
 
 Status BackupWorkload::Examine(const backup::Manifest& manifest, Timestamp earliest, Timestamp latest, Target& target) {

@@ -76,6 +76,8 @@ class BackupWorkload final : public LedgerWorkload {
   /// Takes the next step of the cycle. `is_disturbed`: it may be interrupted, and the object store may fail.
   Status Operate(Step& step, bool is_disturbed);
   Status BackUp(Step& step, backup::Cluster& cluster, const backup::JobOptions& job);
+  /// CreateBackup, and a comparison of what it leaves behind with the holds of the placement driver.
+  Result<backup::Manifest> CreateAndCheckHold(Step& step, backup::Cluster& cluster, backup::CreateOptions create);
   Status Examine(const backup::Manifest& manifest, Timestamp earliest, Timestamp latest, Target& target);
   Status RestoreTarget(Step& step, backup::Cluster& cluster, const backup::JobOptions& job);
   Status CheckTarget(Step& step, bool was_refused);
@@ -89,6 +91,7 @@ class BackupWorkload final : public LedgerWorkload {
   Timestamp backup_began_;              ///< Before the first attempt at the backup under way; zero: none is.
   bool has_backup_ = false;
   bool is_per_key_ = false;
+  int holds_left_ = 0;  ///< By the latest undisturbed backups in a row.
   std::vector<TargetPtr> targets_;
   TargetPtr restoring_;  ///< The last of them, until its restore has ended.
 };

@@ -56,6 +56,7 @@ Status EtcdLedger::NoteKeys(int64_t revision, const Keys& keys) {
     }
     // The workload `access` puts the same text again and again.
     if (pair.value().starts_with(kRepeatable) || key.starts_with(kStreamedPrefix)) continue;
+    if (key.find(kGenerated) != Bytes::npos) continue;
     const int64_t first = written_at_.emplace(pair.value(), pair.mod_revision()).first->second;
     ORRERY_RETURN_IF_ERROR(
         Require(first == pair.mod_revision(),
@@ -63,12 +64,43 @@ Status EtcdLedger::NoteKeys(int64_t revision, const Keys& keys) {
   }
   const auto [entry, is_new] = known_.emplace(revision, keys);
   if (is_new) {
+    ORRERY_RETURN_IF_ERROR(CheckPuts(*entry));
     if (entry != known_.begin()) ORRERY_RETURN_IF_ERROR(CheckDeletions(*std::prev(entry), *entry));
     return std::next(entry) == known_.end() ? Status::Ok() : CheckDeletions(*entry, *std::next(entry));
   }
   const std::string before = EtcdKeysText(entry->second);
   const std::string now = EtcdKeysText(keys);
   return Require(before == now, fmt::format("revision {} was {}, and is {}", revision, before, now));
+}
+
+Status EtcdLedger::NotePutDone(const Bytes& key, const Bytes& value, int64_t revision) {
+  const int64_t first = written_at_.emplace(value, revision).first->second;
+  ORRERY_RETURN_IF_ERROR(
+      Require(first == revision, fmt::format("a put of revision {} was acknowledged with {}", first, revision)));
+  if (!key.starts_with(own_prefix_)) return Status::Ok();
+  done_puts_[key].insert(revision);
+  const auto next = known_.lower_bound(revision);
+  return next == known_.end() ? Status::Ok() : CheckPuts(*next);
+}
+
+Status EtcdLedger::CheckPuts(const Known::value_type& state) const {
+  for (const auto& [key, revisions] : done_puts_) {
+    const auto later = revisions.upper_bound(state.first);
+    if (later == revisions.begin()) continue;
+    const int64_t put = *std::prev(later);
+    const auto pair = state.second.find(key);
+    if (pair == state.second.end() ? MayBeDeleted(key, put, state.first) : pair->second.mod_revision() >= put) continue;
+    return {StatusCode::kCorruption,
+            fmt::format("revision {} lacks the put of {} that was acknowledged with {}", state.first, key, put)};
+  }
+  return Status::Ok();
+}
+
+bool EtcdLedger::MayBeDeleted(const Bytes& key, int64_t after, int64_t up_to) const {
+  return std::ranges::any_of(deletions_, [&](const Deletion& deletion) {
+    const int64_t revision = deletion.revision.value_or(up_to);
+    return deletion.begin <= key && key < deletion.end && after < revision && revision <= up_to;
+  });
 }
 
 size_t EtcdLedger::NoteDeletionSent(Bytes begin, Bytes end) {
@@ -82,11 +114,7 @@ Status EtcdLedger::CheckDeletions(const Known::value_type& earlier, const Known:
     const auto still = later.second.find(key);
     const bool has_stayed =
         still != later.second.end() && still->second.create_revision() == entry.second.create_revision();
-    const auto explains = [&](const Deletion& deletion) {
-      const int64_t revision = deletion.revision.value_or(later.first);
-      return deletion.begin <= key && key < deletion.end && earlier.first < revision && revision <= later.first;
-    };
-    if (has_stayed || !key.starts_with(own_prefix_) || std::ranges::any_of(deletions_, explains)) continue;
+    if (has_stayed || !key.starts_with(own_prefix_) || MayBeDeleted(key, earlier.first, later.first)) continue;
     return {StatusCode::kCorruption,
             fmt::format("nobody has deleted {} between revisions {} and {}", key, earlier.first, later.first)};
   }
@@ -132,11 +160,13 @@ Status EtcdLedger::NoteEvents(const etcdserverpb::WatchResponse& response, int64
     if (revision > position + 1) ORRERY_RETURN_IF_ERROR(NoteJump(position, revision));
     ORRERY_RETURN_IF_ERROR(
         Require(revision == position + 1, fmt::format("a watcher gets revision {} after {}", revision, position)));
-    Keys keys = known_.at(position);
+    const Keys& before = known_.at(position);
+    Keys keys = before;
     for (; event != response.events().end() && event->kv().mod_revision() == revision; ++event) {
       const Bytes& key = event->kv().key();
       const bool has_right_previous =
-          !event->has_prev_kv() || (keys.contains(key) && EtcdPairText(keys.at(key)) == EtcdPairText(event->prev_kv()));
+          !event->has_prev_kv() ||
+          (before.contains(key) && EtcdPairText(before.at(key)) == EtcdPairText(event->prev_kv()));
       ORRERY_RETURN_IF_ERROR(
           Require(has_right_previous, "an event has the wrong previous value: " + EtcdPairText(event->prev_kv())));
       if (event->type() == etcdserverpb::Event::PUT) {

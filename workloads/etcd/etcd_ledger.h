@@ -21,6 +21,8 @@ class EtcdLedger {
 
   /// Begins the values of a restore, which may put them more than once.
   static constexpr ByteView kRepeatable = "restored ";
+  /// Is part of the keys of generated requests, which do the same.
+  static constexpr ByteView kGenerated = "generated/";
 
   /// Only the workload writes the keys that begin with `own_prefix`, and they have no leases.
   explicit EtcdLedger(Bytes own_prefix) : own_prefix_(std::move(own_prefix)) {}
@@ -41,6 +43,8 @@ class EtcdLedger {
 
   /// Every put of an own key must be noted before it is sent.
   void NotePutSent(const Bytes& key, const Bytes& value) { puts_.emplace(key, value); }
+  /// It was acknowledged with `revision`.
+  Status NotePutDone(const Bytes& key, const Bytes& value, int64_t revision);
   /// It was refused, or its comparison failed.
   void NotePutVoid(const Bytes& key, const Bytes& value) { puts_.erase({key, value}); }
   /// The same for a deletion of [begin, end). Returns its number.
@@ -67,11 +71,15 @@ class EtcdLedger {
 
   /// Every own key that vanishes between the two needs a deletion in between.
   Status CheckDeletions(const Known::value_type& earlier, const Known::value_type& later) const;
+  /// The newest acknowledged put of each own key is there, unless a later put or a deletion explains why not.
+  Status CheckPuts(const Known::value_type& state) const;
+  bool MayBeDeleted(const Bytes& key, int64_t after, int64_t up_to) const;
   /// Moves a watcher to just before `revision`, if that is one at which revisions go on after a jump.
   Status NoteJump(int64_t& position, int64_t revision);
 
   Bytes own_prefix_;
-  std::set<std::pair<Bytes, Bytes>> puts_;  ///< The keys and values that may take effect.
+  std::set<std::pair<Bytes, Bytes>> puts_;        ///< The keys and values that may take effect.
+  std::map<Bytes, std::set<int64_t>> done_puts_;  ///< Their revisions, by key.
   std::vector<Deletion> deletions_;
   Known known_;
   std::map<Bytes, int64_t> written_at_;  ///< By value.

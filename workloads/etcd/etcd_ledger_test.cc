@@ -34,6 +34,33 @@ TEST_CASE_FIXTURE(OneEtcdKey, "etcd ledger: a value needs a put that may have su
   CHECK_FALSE(ledger.NoteKeys(4, With("third", 4)).ok());
 }
 
+TEST_CASE_FIXTURE(OneEtcdKey, "etcd ledger: an acknowledged put must be there, although nobody has read its revision") {
+  ledger.NotePutSent("k1", "second");
+  REQUIRE(ledger.NotePutDone("k1", "second", 4).ok());
+  CHECK(ledger.NoteKeys(3, ledger.known().at(2)).ok());
+  CHECK(ledger.NoteKeys(5, With("second", 4)).ok());
+  CHECK_FALSE(ledger.NoteKeys(6, ledger.known().at(2)).ok());
+  CHECK_FALSE(ledger.NotePutDone("k1", "second", 7).ok());
+}
+
+TEST_CASE_FIXTURE(OneEtcdKey, "etcd ledger: a watcher misses no event, and gets none that did not happen") {
+  const auto accepts = [this](etcdserverpb::Event::EventType type, const Bytes& key, int64_t revision) {
+    etcdserverpb::WatchResponse response;
+    etcdserverpb::Event& event = *response.add_events();
+    event.set_type(type);
+    event.mutable_kv()->set_key(key);
+    event.mutable_kv()->set_mod_revision(revision);
+    int64_t position = 2;
+    return EtcdLedger(ledger).NoteEvents(response, position).ok();
+  };
+  ledger.NoteDeletionSent("k0", "k9");
+  CHECK(accepts(etcdserverpb::Event::DELETE, "k1", 3));
+  CHECK_FALSE(accepts(etcdserverpb::Event::DELETE, "k1", 4));
+  CHECK_FALSE(accepts(etcdserverpb::Event::DELETE, "k1", 2));
+  CHECK_FALSE(accepts(etcdserverpb::Event::DELETE, "k2", 3));
+  CHECK_FALSE(accepts(etcdserverpb::Event::PUT, "k2", 3));
+}
+
 TEST_CASE_FIXTURE(OneEtcdKey, "etcd ledger: a key vanishes only by a deletion that covers it in between") {
   ledger.NoteDeletionSent("k2", "k4");
   const size_t deletion = ledger.NoteDeletionSent("k0", "k2");

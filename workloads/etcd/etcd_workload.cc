@@ -14,6 +14,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "workloads/admin/pd_gateway.h"
+#include "workloads/etcd/etcd_episode.h"
 
 namespace orrery {
 namespace {
@@ -22,7 +23,7 @@ constexpr OperationKind kEtcdMix[] = {OperationKind::kGet,     OperationKind::kR
                                       OperationKind::kPut,     OperationKind::kDelete,  OperationKind::kSwap,
                                       OperationKind::kHold,    OperationKind::kHold,    OperationKind::kHold,
                                       OperationKind::kReadAll, OperationKind::kReadAll, OperationKind::kInspect,
-                                      OperationKind::kBackUp};
+                                      OperationKind::kBackUp,  OperationKind::kTransact};
 constexpr Duration kEtcdAttemptTimeout = seconds(1);
 constexpr int64_t kLeaseSeconds = 2;
 /// The TTL on a leader's clock that runs as fast as any may.
@@ -47,9 +48,8 @@ bool IsRefusal(const Status& status, std::string_view words) {
   return status.code() == StatusCode::kConflict && status.message().find(words) != std::string_view::npos;
 }
 
-/// No length of the history is promised, and the simulator shortens it at times.
-bool MayForgetEarly(const ClusterObserver& cluster) {
-  return cluster.Injections("pd.etcd.short_history") > 0;
+uint64_t ShorteningsOfHistory(const ClusterObserver& cluster) {
+  return cluster.Injections("pd.etcd.short_history");
 }
 
 /// What a backup's call has returned, in the codes of PdStream::Receive.
@@ -103,6 +103,7 @@ Status EtcdWorkload::Try(const Attempt& attempt) {
     case OperationKind::kHold: return UseLease(attempt);
     case OperationKind::kReadAll: return Watch(attempt);
     case OperationKind::kBackUp: return RestoreAndBackUp(attempt);
+    case OperationKind::kTransact: return RunEpisode(attempt);
     default: return Compact(attempt);
   }
 }
@@ -110,14 +111,58 @@ Status EtcdWorkload::Try(const Attempt& attempt) {
 template <class Response>
 Result<Response> EtcdWorkload::Call(const Attempt& attempt, const char* method,
                                     const google::protobuf::MessageLite& request) {
+  Response response;
+  ORRERY_RETURN_IF_ERROR(Call(attempt, method, request, response).status());
+  return response;
+}
+
+Result<int64_t> EtcdWorkload::Call(const Attempt& attempt, const char* method,
+                                   const google::protobuf::MessageLite& request, google::protobuf::Message& response) {
   const int64_t floor = ledger_.highest();
+  const uint64_t shortenings = ShorteningsOfHistory(attempt.step.cluster);
   ORRERY_ASSIGN_OR_RETURN(
       const std::unique_ptr<PdStream> stream,
       attempt.step.client.pd_gateway->Open(std::string("/etcdserverpb.") + method, attempt.member, attempt.deadline));
   stream->Send(request.SerializeAsString());
-  ORRERY_ASSIGN_OR_RETURN(Response response, ReceiveEtcd<Response>(*stream, attempt.deadline));
-  ORRERY_RETURN_IF_ERROR(ledger_.NoteReply(floor, response.header().revision()));
-  return response;
+  ORRERY_ASSIGN_OR_RETURN(const Bytes message, stream->Receive(attempt.deadline));
+  ORRERY_RETURN_IF_ERROR(Require(response.ParseFromString(message), "malformed " + response.GetTypeName()));
+  const auto& header =
+      response.GetReflection()->GetMessage(response, response.GetDescriptor()->FindFieldByName("header"));
+  const int64_t revision = dynamic_cast<const etcdserverpb::ResponseHeader&>(header).revision();
+  ORRERY_RETURN_IF_ERROR(ledger_.NoteReply(floor, revision));
+  if (shortenings > shortenings_) {
+    shortenings_ = shortenings;
+    shortened_by_ = ledger_.highest();
+  }
+  return revision;
+}
+
+bool EtcdWorkload::MayHaveForgottenUpTo(const ClusterObserver& cluster, int64_t revision) const {
+  return ShorteningsOfHistory(cluster) > shortenings_ || revision <= shortened_by_;
+}
+
+/// Each request has the time of one attempt.
+Status EtcdWorkload::RunEpisode(const Attempt& attempt) {
+  Step& step = attempt.step;
+  Clock& clock = step.client.runtime.clock;
+  const auto anew = [&] {
+    const Deadline deadline = step.deadline.Earlier(Deadline::After(clock.Now(), kEtcdAttemptTimeout));
+    return Attempt{.step = step, .member = attempt.member, .deadline = deadline, .value = {}};
+  };
+  EtcdEpisode::Access access{
+      .call = [&](const char* method, const auto& request,
+                  auto& response) { return Call(anew(), method, request, response); },
+      .read = [&](int64_t revision) { return Read(anew(), revision); },
+      .may_lack = [&](int64_t at) { return ledger_.MayLack(at) || MayHaveForgottenUpTo(step.cluster, at + 1); },
+      .now = [&clock] { return clock.Now(); }};
+  if (!options().key_prefix.empty()) rare_lease_ids_.clear();  // They are the first instance's.
+  const Bytes prefix = options().key_prefix + Bytes(EtcdLedger::kGenerated) + attempt.value + "/";
+  // On a slow cluster it keeps enough time to end.
+  const Instant last_start = clock.Now() + (step.deadline.at() - clock.Now()) / 8;
+  EtcdEpisode episode(std::move(access), ledger_, prefix, rare_lease_ids_, compacted_, step.draw.Split(attempt.value));
+  ORRERY_RETURN_IF_ERROR(episode.Run(last_start));
+  ORRERY_PROBE(step.client.runtime.probes, "workload.etcd.episode_completed");
+  return Status::Ok();
 }
 
 Result<int64_t> EtcdWorkload::Read(const Attempt& attempt, int64_t revision) {
@@ -127,7 +172,7 @@ Result<int64_t> EtcdWorkload::Read(const Attempt& attempt, int64_t revision) {
   const bool must_be_refused = revision != 0 && revision < compacted_;
   const auto answer = Call<etcdserverpb::RangeResponse>(attempt, "KV/Range", request);
   if (IsRefusal(answer.status(), "has been compacted") && revision != 0 &&
-      (ledger_.MayLack(revision) || MayForgetEarly(attempt.step.cluster))) {
+      (ledger_.MayLack(revision) || MayHaveForgottenUpTo(attempt.step.cluster, revision + 1))) {
     return attempt.step.client.Explain(RefusalCause::kTooOld, answer.status());
   }
   ORRERY_RETURN_IF_ERROR(answer.status());
@@ -163,6 +208,7 @@ Status EtcdWorkload::Put(const Attempt& attempt, const Bytes& key, int64_t lease
   ORRERY_ASSIGN_OR_RETURN(const auto response, Call<etcdserverpb::PutResponse>(attempt, "KV/Put", request));
   const int64_t revision = response.header().revision();
   ORRERY_RETURN_IF_ERROR(ledger_.NoteReply(floor + 1, revision));
+  ORRERY_RETURN_IF_ERROR(ledger_.NotePutDone(key, attempt.value, revision));
   return Verify(attempt, revision, [&](EtcdLedger::Keys& keys) {
     EtcdLedger::Put(keys, request, revision);
     return Status::Ok();
@@ -216,6 +262,9 @@ Status EtcdWorkload::Swap(const Attempt& attempt) {
     return Require(changed_at(ledger_.known().at(revision)) != compare.mod_revision(),
                    "a comparison that held has failed");
   }
+  for (const auto& op : request.success()) {
+    ORRERY_RETURN_IF_ERROR(ledger_.NotePutDone(op.request_put().key(), attempt.value, revision));
+  }
   return Verify(attempt, revision, [&](EtcdLedger::Keys& keys) {
     const bool has_held = changed_at(keys) == compare.mod_revision();
     for (const etcdserverpb::RequestOp& op : request.success()) EtcdLedger::Put(keys, op.request_put(), revision);
@@ -228,8 +277,8 @@ Status EtcdWorkload::Compact(const Attempt& attempt) {
   request.set_revision(ledger_.highest() - attempt.step.draw.Between(0, 30));
   ledger_.NoteCompactionSent(request.revision());
   Status compacted = Call<etcdserverpb::CompactionResponse>(attempt, "KV/Compact", request).status();
-  if (IsRefusal(compacted, "has been compacted") &&
-      (ledger_.MayBeCompactedTwice(request.revision()) || MayForgetEarly(attempt.step.cluster))) {
+  if (IsRefusal(compacted, "has been compacted") && (ledger_.MayBeCompactedTwice(request.revision()) ||
+                                                     MayHaveForgottenUpTo(attempt.step.cluster, request.revision()))) {
     return attempt.step.client.Explain(RefusalCause::kTooOld, compacted);
   }
   if (compacted.ok()) compacted_ = std::max(compacted_, request.revision());
@@ -297,8 +346,8 @@ Status EtcdWorkload::Follow(const Attempt& attempt, PdStream& stream, int64_t po
       return position >= target && response.code() == StatusCode::kTimeout ? Status::Ok() : response.status();
     if (response->canceled()) {
       ORRERY_PROBE(runtime.probes, "workload.etcd.watch_compacted");
-      const bool may_be_lost =
-          ledger_.MayCancelWatcher(response->compact_revision()) || MayForgetEarly(attempt.step.cluster);
+      const bool may_be_lost = ledger_.MayCancelWatcher(response->compact_revision()) ||
+                               MayHaveForgottenUpTo(attempt.step.cluster, response->compact_revision());
       ORRERY_RETURN_IF_ERROR(Require(response->compact_revision() > position + 1 && may_be_lost,
                                      "a watcher whose events are kept was cancelled"));
       return attempt.step.client.Explain(RefusalCause::kTooOld, {StatusCode::kCompacted, "the watcher was cancelled"});
@@ -339,7 +388,7 @@ Status EtcdWorkload::UseLease(const Attempt& attempt) {
                           Call<etcdserverpb::LeaseKeepAliveResponse>(attempt, "Lease/LeaseKeepAlive", request));
   if (renewed.ttl() == 0) return OnLeaseRefused(attempt, lease);
   lease.safe_until = sent + kLeaseAtLeast;
-  return Status::Ok();
+  return Require(renewed.ttl() == kLeaseSeconds, "a lease is renewed for another TTL than it was granted");
 }
 
 Status EtcdWorkload::Grant(const Attempt& attempt, Lease& lease) {
@@ -348,6 +397,7 @@ Status EtcdWorkload::Grant(const Attempt& attempt, Lease& lease) {
   const Instant sent = attempt.step.client.runtime.clock.Now();
   ORRERY_ASSIGN_OR_RETURN(const auto granted,
                           Call<etcdserverpb::LeaseGrantResponse>(attempt, "Lease/LeaseGrant", request));
+  ORRERY_RETURN_IF_ERROR(Require(granted.ttl() == kLeaseSeconds, "a lease is granted with another TTL"));
   lease = {};
   lease.id = granted.id();
   lease.renewals_left = attempt.step.draw.Below(5);
@@ -379,10 +429,18 @@ Status EtcdWorkload::CheckLease(const Attempt& attempt, Lease& lease) {
                                                  attempt, "Lease/LeaseLeases", etcdserverpb::LeaseLeasesRequest()));
   etcdserverpb::LeaseTimeToLiveRequest request;
   request.set_id(lease.id);
+  request.set_keys(true);
   ORRERY_ASSIGN_OR_RETURN(const auto left,
                           Call<etcdserverpb::LeaseTimeToLiveResponse>(attempt, "Lease/LeaseTimeToLive", request));
   if (left.ttl() >= 0) {
     ORRERY_RETURN_IF_ERROR(Require(had_key || !lease.has_key, "a key is gone, and its lease is not"));
+    lease.has_key = had_key;  // A put of unknown outcome stays once it was seen.
+    const auto own_keys = std::ranges::count(left.keys(), LeasedKeyOf(lease.id));
+    ORRERY_RETURN_IF_ERROR(Require(own_keys == left.keys_size() && own_keys <= 1 && (own_keys == 1 || !had_key),
+                                   "a lease lists other keys than are attached to it"));
+    ORRERY_RETURN_IF_ERROR(Require(left.grantedttl() == kLeaseSeconds && left.ttl() <= kLeaseSeconds &&
+                                       clock.Now() + seconds(left.ttl() + 1) >= lease.safe_until,
+                                   "a lease has another time to live than its last renewal has promised"));
     const auto is_it = [&](const etcdserverpb::LeaseStatus& each) { return each.id() == lease.id; };
     ORRERY_RETURN_IF_ERROR(Require(std::ranges::any_of(listed.leases(), is_it), "a lease that exists is not listed"));
     if (left.header().raft_term() == lease.term) return Require(!is_overdue, "an abandoned lease does not expire");

@@ -1,8 +1,10 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "workloads/admin/admin_workload.h"
 #include "workloads/etcd/etcd_ledger.h"
@@ -19,7 +21,7 @@ class EtcdWorkload final : public AdminWorkload {
   static constexpr std::string_view kInvariant =
       "etcd's operations are linearizable, revisions included; a watch gets a gapless, ordered slice of the history or "
       "is cancelled; a lease lasts for its TTL after a renewal, and expires once it is abandoned; a backup has the "
-      "keys of one revision";
+      "keys of one revision; generated requests get the response of a model";
 
   explicit EtcdWorkload(const WorkloadOptions& options)
       : AdminWorkload(options, "wrong-etcd-history"), ledger_(options.key_prefix + "k") {}
@@ -54,7 +56,11 @@ class EtcdWorkload final : public AdminWorkload {
   // These suspend.
   template <class Response>
   Result<Response> Call(const Attempt& attempt, const char* method, const google::protobuf::MessageLite& request);
+  /// Returns the revision of the response.
+  Result<int64_t> Call(const Attempt& attempt, const char* method, const google::protobuf::MessageLite& request,
+                       google::protobuf::Message& response);
   Status Try(const Attempt& attempt);
+  Status RunEpisode(const Attempt& attempt);
   /// Notes all keys at `revision`, or now if that is 0, and returns the revision.
   Result<int64_t> Read(const Attempt& attempt, int64_t revision);
   /// Checks that `change` leads from the keys before `revision` to those at it.
@@ -72,6 +78,9 @@ class EtcdWorkload final : public AdminWorkload {
   /// The cluster says that the lease is gone.
   Status OnLeaseRefused(const Attempt& attempt, Lease& lease);
   static Status CheckMayHaveExpired(const Attempt& attempt, const Lease& lease);
+  /// No length of the history is promised, and the simulator shortens it at times: whether it may have compacted at
+  /// `revision` or later.
+  bool MayHaveForgottenUpTo(const ClusterObserver& cluster, int64_t revision) const;
 
   Bytes KeyOf(uint64_t number) const { return options().key_prefix + "k" + std::to_string(number); }
   Bytes LeasedKeyOf(int64_t lease) const { return options().key_prefix + "l" + std::to_string(lease); }
@@ -79,6 +88,10 @@ class EtcdWorkload final : public AdminWorkload {
   EtcdLedger ledger_;
   int64_t compacted_ = 0;             ///< By the greatest compaction that was acknowledged.
   std::map<uint32_t, Lease> leases_;  ///< By client.
+  /// The first so many shortenings of the history came before this revision was seen.
+  uint64_t shortenings_ = 0;
+  int64_t shortened_by_ = 0;
+  std::vector<int64_t> rare_lease_ids_ = {1, -1, INT64_MAX, INT64_MIN};
 };
 
 }  // namespace orrery

@@ -1,8 +1,12 @@
 #include <fmt/core.h>
 
+#include <algorithm>
+#include <utility>
+
 #include "client/transaction.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "workloads/feed/feed_position.h"
 #include "workloads/feed/feed_workload.h"
 #include "workloads/values.h"
 
@@ -14,6 +18,7 @@ namespace {
 constexpr std::array<size_t, 3> kFeedSizesInRows = {1, 6, 1000};
 constexpr double kForgetShare = 0.1;
 constexpr double kNewSnapshotShare = 0.03;
+constexpr Duration kComparisonPatience = milliseconds(200);
 
 }  // namespace
 
@@ -54,6 +59,29 @@ Status FeedWorkload::ApplyEvent(const FeedEvent& event, Copy& copy) {
   return is_judged ? Observe(copy.rows, key, event.commit) : Status::Ok();
 }
 
+Status FeedWorkload::CompareWithCluster(Step& step, const Copy& copy) {
+  std::vector<Bytes> keys;
+  for (uint64_t key = 0; key < options().keys; ++key) keys.push_back(options().key_prefix + NumberedKey(kName, key));
+  const Deadline soon = Deadline::After(step.client.runtime.clock.Now(), kComparisonPatience);
+  ProtocolClient protocol(step.client, Keyspace(), soon, nullptr);
+  const Timestamp checkpoint = copy.cursor.at;
+  bool is_issued = true;
+  const auto choose = [&](Timestamp now) {
+    is_issued = checkpoint <= now;
+    return std::min(checkpoint, now);
+  };
+  const Result<ProtocolClient::Rows> rows = Read(protocol, keys, {.shape = ProtocolRead::Shape::kBatchGet}, choose);
+  if (!is_issued) return Violation(fmt::format("a feed's checkpoint {} lies in the future", checkpoint.value()));
+  if (!rows.ok()) return rows.code() == StatusCode::kCorruption ? rows.status() : Status::Ok();
+  ORRERY_PROBE(step.client.runtime.probes, "workload.feed.checkpoint_compared");
+  for (const Bytes& key : keys) {
+    const bool exists = rows->contains(key);
+    if (exists == copy.rows.contains(key) && (!exists || rows->at(key) == copy.rows.at(key))) continue;
+    return Violation(fmt::format("at a feed's checkpoint {}, {} differs from the cluster's", checkpoint.value(), key));
+  }
+  return Status::Ok();
+}
+
 Status FeedWorkload::Consume(Step& step, uint64_t batches, Timestamp until) {
   WorkloadClient& client = step.client;
   const bool is_final = until != Timestamp();
@@ -79,7 +107,7 @@ Status FeedWorkload::Consume(Step& step, uint64_t batches, Timestamp until) {
   ChangeFeed feed(client.transactions->regions(), *client.rpc, *client.pd, wanted);
   Copy copy = copy_;
   Timestamp checkpoint = wanted.from;
-  Timestamp delivered = needs_snapshot ? checkpoint : checkpoint.Next();
+  FeedPosition position({.from = wanted.from, .until = until, .snapshot = needs_snapshot, .ordered = is_ordered});
   for (bool has_moved = false; !feed.has_ended() && (batches > 0 || !has_moved); batches -= batches > 0 ? 1 : 0) {
     const Result<FeedBatch> batch = feed.Next(step.deadline);
     if (batch.code() == StatusCode::kCompacted) {
@@ -99,17 +127,17 @@ Status FeedWorkload::Consume(Step& step, uint64_t batches, Timestamp until) {
     if (!batch.ok())
       return has_moved && !is_final && batch.code() == StatusCode::kTimeout ? Status::Ok() : batch.status();
     for (const FeedEvent& event : batch->events) {
-      if (event.commit < delivered)
-        return Violation(fmt::format("a feed has delivered commit {} too late", event.commit.value()));
-      if (wanted.ordered) delivered = event.commit;
+      if (const std::string wrong = position.OnEvent(event.commit); !wrong.empty()) return Violation(wrong);
       ORRERY_RETURN_IF_ERROR(ApplyEvent(event, copy));
     }
     if (batch->checkpoint == Timestamp()) continue;
-    has_moved = true;
+    const bool is_first = !std::exchange(has_moved, true);
     checkpoint = batch->checkpoint;
     copy.cursor = feed.cursor();
-    if (delivered > checkpoint) return Violation("a feed's checkpoint is behind its events");
-    delivered = checkpoint.Next();
+    const std::string wrong = position.OnCheckpoint(checkpoint, copy.cursor.at, feed.has_ended());
+    if (!wrong.empty()) return Violation(wrong);
+    // In the end the feed has to do without the help of readers.
+    if (is_first && !is_final) ORRERY_RETURN_IF_ERROR(CompareWithCluster(step, copy));
     ORRERY_RETURN_IF_ERROR(ObserveAll(client, copy.rows, checkpoint, ErasableKeys::Past::kLost));
     for (const auto& [key, changed] : copy.changed) ORRERY_RETURN_IF_ERROR(CheckNoneMissed(copy, key, checkpoint));
     ORRERY_PROBE(client.runtime.probes, "workload.feed.copy_compared");

@@ -1,11 +1,15 @@
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "api/backup_rows.h"
 #include "client/backup/follow.h"
 #include "client/backup/replay.h"
 #include "client/kv_client.h"
+#include "client/pd_client.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "workloads/backup/job_hold.h"
 #include "workloads/backup/prefix_scope.h"
 #include "workloads/feed/feed_workload.h"
 
@@ -17,6 +21,7 @@ namespace {
 /// Short, so that faults also make chains break.
 constexpr std::array<Duration, 2> kFollowHolds = {seconds(2), seconds(5)};
 constexpr double kExtraBackupShare = 0.1;
+constexpr Duration kFollowerHoldsPatience = milliseconds(200);
 
 }  // namespace
 
@@ -43,12 +48,15 @@ Status FeedWorkload::Follow(Step& step) {
     saved_ = to;
     --saves_left;
   };
+  const Result<Timestamp> began = cluster.Now();
+  if (!began.ok()) return DeadlinePassed(began.status());
   stored_->FailPuts(step.draw.Chance(0.2) ? 0.1 : 0, step.draw.Split("puts"));
   stored_->set_has_error_sites(true);
   const Status status = step.draw.Chance(kExtraBackupShare)
                             ? backup::CreateBackup(cluster, repository_, follow.base).status()
                             : backup::FollowChanges(cluster, repository_, follow);
   stored_->set_has_error_sites(false);
+  if (saves_left < saves) ORRERY_RETURN_IF_ERROR(CheckFollowersHold(step, *began));
   ORRERY_RETURN_IF_ERROR(CompareMoment(step, undisturbed));
   const StatusCode code = status.code();
   if (status.ok() || (code == StatusCode::kCancelled && saves_left < saves)) return Status::Ok();
@@ -58,6 +66,35 @@ Status FeedWorkload::Follow(Step& step) {
   if (IsRetryable(code) || code == StatusCode::kUnknownOutcome) return DeadlinePassed(status);
   if (code == StatusCode::kVersionMismatch || client.LacksSpace(status)) return status;
   return Violation("following failed permanently: " + status.ToString());
+}
+
+/// The hold must keep all changes that are not stored yet.
+Status FeedWorkload::CheckFollowersHold(Step& step, Timestamp began) {
+  const Deadline soon = Deadline::After(step.client.runtime.clock.Now(), kFollowerHoldsPatience);
+  const Result<GcOverview> gc = step.client.pd->Call<GcOverview>(PdAdminMethod::kGc, Bytes(), soon);
+  const Result<Timestamp> now = gc.ok() ? step.client.pd->GetTimestamp(soon) : gc.status();
+  if (!now.ok()) return Status::Ok();
+  if (saved_ > *now) return Violation("the follower has called a future moment durable");
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<backup::History> histories, backup::LoadHistories(repository_));
+  if (histories.empty() || histories.front().intervals.empty()) return Violation("the follower has stored nothing");
+  const backup::History& history = histories.front();
+  const backup::IntervalName newest = std::ranges::max(history.intervals, {}, &backup::IntervalName::to);
+  ORRERY_ASSIGN_OR_RETURN(const backup::Interval interval, history.log.Load(newest));
+  // A chain begins with a hold at the present time, although its backup may be an older one that it resumes.
+  const Timestamp first_seen = holds_seen_.try_emplace(interval.hold, *now).first->second;
+  const auto begins_chain = [began](const backup::IntervalName& name) {
+    return name.from == name.to && name.to > began;
+  };
+  const bool is_new = std::ranges::any_of(history.intervals, begins_chain);
+  const auto shortest_ms = static_cast<uint64_t>(kFollowHolds.front() / milliseconds(1));
+  const JobHold hold{.name = interval.hold,
+                     .earliest = is_new ? began : Timestamp(),
+                     .latest = is_new ? newest.to : std::max(newest.to, first_seen),
+                     .lifetime = kFollowHolds.back(),
+                     .valid_until_ms = is_new ? PhysicalMs(began) + shortest_ms : 0};
+  ORRERY_PROBE(step.client.runtime.probes, "workload.feed.hold_checked");
+  const std::string wrong = hold.Judge(*gc);
+  return wrong.empty() ? Status::Ok() : Violation(wrong);
 }
 
 Status FeedWorkload::CompareMoment(Step& step, const backup::JobOptions& job) {

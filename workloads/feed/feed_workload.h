@@ -56,9 +56,13 @@ class FeedWorkload final : public LedgerWorkload {
   Status Consume(Step& step, uint64_t batches, Timestamp until = {});
   Status ApplyEvent(const FeedEvent& event, Copy& copy);
   Status CheckNoneMissed(const Copy& copy, const Bytes& key, Timestamp up_to);
+  /// Compares the shared keys of `copy` with the cluster's at its cursor, if the cluster answers soon.
+  Status CompareWithCluster(Step& step, const Copy& copy);
 
   // feed_follower.cc
   Status Follow(Step& step);
+  /// `began`: before the follower ran.
+  Status CheckFollowersHold(Step& step, Timestamp began);
   Status CompareMoment(Step& step, const backup::JobOptions& job);
 
   Copy copy_;
@@ -68,7 +72,8 @@ class FeedWorkload final : public LedgerWorkload {
   const std::unique_ptr<backup::ObjectStore> objects_ =
       backup::UnlockStore(std::unique_ptr<backup::ObjectStore>(stored_), encryption::SeededKeys(Random(0))).value();
   backup::Repository repository_{*objects_};
-  Timestamp saved_;  ///< The latest moment that the follower has called durable.
+  std::map<std::string, Timestamp> holds_seen_;  ///< By name: when a hold of the follower was first checked.
+  Timestamp saved_;                              ///< The latest moment that the follower has called durable.
 };
 
 }  // namespace orrery

@@ -16,7 +16,8 @@ namespace {
 
 constexpr double kTurnsEventsOnShare = 0.3;
 constexpr Duration kCachePoll = milliseconds(100);
-/// The documented four seconds, and the time of a message.
+constexpr Duration kCachePollPatience = milliseconds(500);
+/// The documented four seconds on a store's slow clock, and the interval at which it looks at that.
 constexpr Duration kStaleCacheMax = milliseconds(4400);
 
 }  // namespace
@@ -28,32 +29,38 @@ class CacheOperations::Trial {
 
   /// Returns what is still missing after the wait; empty if nothing is.
   Result<std::string> Run() {
-    const Instant began = runtime_.clock.Now();
     const ClusterObserver* const cluster = access_.client.observer;
-    const uint64_t restarts = cluster == nullptr ? 0 : cluster->Restarts();
     ORRERY_ASSIGN_OR_RETURN(RedisVisit reader, access_.connect(0));
     ORRERY_ASSIGN_OR_RETURN(RedisVisit writer, access_.connect(random_.Below(3)));
     ORRERY_RETURN_IF_ERROR(Prepare(reader, writer));
     ORRERY_RETURN_IF_ERROR(Race(reader, writer));
     const Instant written = runtime_.clock.Now();
-    const Deadline last_poll = Deadline::At(std::min(access_.deadline.at() - 2 * kCachePoll, written + kStaleCacheMax));
-    Instant polled = written;
-    while ((is_stale() || lacks_events()) && !last_poll.PassedAt(polled)) {
+    const Instant last_event_poll = std::min(access_.deadline.at() - 2 * kCachePoll, written + kStaleCacheMax);
+    // A reply to a poll follows all invalidations that the store has sent before.
+    int late_polls = 0;
+    for (Instant polled = written; is_stale() || (lacks_events() && polled < last_event_poll);) {
       runtime_.scheduler.SleepFor(kCachePoll);
       polled = runtime_.clock.Now();
-      ORRERY_RETURN_IF_ERROR(reader.Send({{"PING"}}, access_.deadline));
-      ORRERY_RETURN_IF_ERROR(TakeReply(reader).status());
+      const Deadline deadline = Deadline::At(std::max(access_.deadline.at(), polled + kCachePollPatience));
+      ORRERY_RETURN_IF_ERROR(reader.Send({{"PING"}}, deadline));
+      ORRERY_RETURN_IF_ERROR(TakeReply(reader, deadline).status());
+      if (!is_stale() || polled - written < kStaleCacheMax) continue;
+      if (cluster == nullptr) break;
+      // A store that was paused may answer one poll before it looks at the time.
+      if (!IsCalm() && ++late_polls < 2) continue;
+      Require(false, "is stale in a cache beyond the bound");
+      break;
     }
     if (!is_stale() && !lacks_events()) return std::string();
-    const std::string missing = is_stale() ? "is stale in a cache" : "lacks events";
-    // A cache is emptied in time even if the feed is held up. Events may wait for a lock.
-    const Duration span = runtime_.clock.Now() - began;
-    const bool was_calm = cluster != nullptr && cluster->Restarts() == restarts && cluster->LongestCalm(span) >= span;
-    Require(!was_calm || !is_stale() || polled - written < kStaleCacheMax, missing + " beyond the bound");
-    return Printable(key_) + " " + missing;
+    // Events may wait for a lock.
+    return Printable(key_) + (is_stale() ? " is stale in a cache" : " lacks events");
   }
 
  private:
+  bool IsCalm() const {
+    const Duration span = runtime_.clock.Now() - began_;
+    return access_.client.observer->LongestCalm(span) >= span;
+  }
   bool is_stale() const { return cached_ && (*cached_ < increments_ || (expires_ && *cached_ > 0)); }
   bool lacks_events() const { return listens_ && received_.size() < expected_.size(); }
   void Require(bool holds, const std::string& otherwise) {
@@ -79,7 +86,7 @@ class CacheOperations::Trial {
     ORRERY_RETURN_IF_ERROR(outcome_of(set));
     listens_ = true;
     ORRERY_RETURN_IF_ERROR(reader.Send({{"SUBSCRIBE", "__keyspace@0__:" + key_}}, access_.deadline));
-    return TakeReply(reader).status();
+    return TakeReply(reader, access_.deadline).status();
   }
 
   /// Each read races with a write.
@@ -108,15 +115,15 @@ class CacheOperations::Trial {
   }
 
   Status Cache(RedisVisit& reader) {
-    ORRERY_ASSIGN_OR_RETURN(const RedisAnswer value, TakeReply(reader));
+    ORRERY_ASSIGN_OR_RETURN(const RedisAnswer value, TakeReply(reader, access_.deadline));
     cached_ = ParseInteger(value.text).value_or(0);
     return Status::Ok();
   }
 
   /// Takes the pushes before it too.
-  Result<RedisAnswer> TakeReply(RedisVisit& reader) {
+  Result<RedisAnswer> TakeReply(RedisVisit& reader, Deadline deadline) {
     while (true) {
-      ORRERY_ASSIGN_OR_RETURN(RedisAnswer answer, reader.TakeAnswer(access_.deadline));
+      ORRERY_ASSIGN_OR_RETURN(RedisAnswer answer, reader.TakeAnswer(deadline));
       ORRERY_RETURN_IF_ERROR(answer.Outcome());
       if (answer.parts.size() == 2 && answer.parts[0].Is("invalidate")) {
         cached_.reset();
@@ -145,6 +152,7 @@ class CacheOperations::Trial {
   CacheOperations& all_;
   const Access& access_;
   Runtime& runtime_;
+  const Instant began_ = runtime_.clock.Now();
   const Bytes key_;
   Random random_;
   bool listens_ = false;

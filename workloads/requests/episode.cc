@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "api/access_denied.h"
 #include "api/kv_api.h"
@@ -32,6 +33,7 @@ constexpr double kBorderShare = 0.3;
 /// In these episodes all requests are about the same key, or the same two.
 constexpr double kFewKeysShare = 0.4;
 constexpr Duration kSplitPoll = milliseconds(20);
+constexpr double kExpiryPauseShare = 0.25;
 
 /// What precedes the user key in requests. The network adds it to transactional keys where a protocol needs it.
 Bytes FrontOf(const EpisodeArea& area) {
@@ -169,7 +171,8 @@ Episode::Episode(WorkloadClient& client, RegionChannel& channel, const EpisodePl
       deadline_(deadline),
       locks_(locks),
       check_(FrontOf(plan.area)),
-      duplicates_before_(Duplicates()) {}
+      duplicates_before_(Duplicates()),
+      began_(client.cluster_time == nullptr ? ClusterTime::Mark() : client.cluster_time->mark()) {}
 
 Status Episode::Run() {
   Status status = SendAll();
@@ -226,7 +229,9 @@ Status Episode::SendAll() {
   if (plan_.splits) SplitAtBorders();
   ORRERY_ASSIGN_OR_RETURN(std::vector<uint64_t> timestamps, TakeTimestamps());
   RequestVocabulary vocabulary = VocabularyOf(plan_.area, std::move(timestamps));
-  if (random_.Chance(kFewKeysShare)) {
+  const bool expires = plan_.expiry_pauses > Duration::zero();
+  if (expires) vocabulary.numbers = {{"ttl", {0, 1, 1, 1, 2}}, {"ttls", {0, 1, 1, 1, 2}}};
+  if (random_.Chance(kFewKeysShare) || expires) {
     std::vector<Bytes>& keys = vocabulary.keys;
     std::rotate(keys.begin(), keys.begin() + random_.Between(0, std::ssize(keys) - 1), keys.end());
     keys.resize(1 + random_.Below(2));
@@ -240,6 +245,7 @@ Status Episode::SendAll() {
   std::optional<StoreMethod> successor = StoreMethod::kKvPrewrite;
   for (uint32_t i = 0; i < plan_.requests; ++i) {
     if (client_.runtime.clock.Now() >= half_time) return ModelUndefined("its time is up");
+    if (expires && i > 0 && random_.Chance(kExpiryPauseShare)) PauseForExpiry();
     const bool repeats = i > 0 && random_.Chance(kRepeatShare);
     const Logged* repeated = repeats ? &log_[log_.size() - 1 - random_.Below(i)] : nullptr;
     const ModelledMethod& method = repeated != nullptr ? *repeated->method : DrawMethod(successor);
@@ -249,6 +255,7 @@ Status Episode::SendAll() {
     } else {
       generator.Fill(*request, DrawBorders(method));
       if (plan_.independent_locks) MakeLockIndependent(*request);
+      if (owes_large_value_ && method.writes) EnlargeValue(*request);
     }
     const Result<StoreAnswer> answer = Exchange(method, *request);
     if (answer.code() == StatusCode::kNoSpace || answer.code() == StatusCode::kVersionMismatch) {
@@ -259,6 +266,32 @@ Status Episode::SendAll() {
     successor = Proceed(method.method, *answer, generator, random_);
   }
   return ReadFinalState(generator.vocabulary());
+}
+
+void Episode::PauseForExpiry() {
+  const Duration pause = std::min<Duration>(pauses_left_, milliseconds(random_.Between(200, 1200)));
+  pauses_left_ -= pause;
+  client_.idle_until = client_.runtime.clock.Now() + pause;
+  client_.runtime.scheduler.SleepUntil(client_.idle_until);
+}
+
+/// The smallest size leaves room for the other rows of a batch.
+void Episode::EnlargeValue(Message& request) {
+  ForEachMutableMessage(request, [this](Message& part) {
+    const google::protobuf::FieldDescriptor* const field = part.GetDescriptor()->FindFieldByName("value");
+    if (field == nullptr || !std::exchange(owes_large_value_, false)) return;
+    ORRERY_PROBE(client_.runtime.probes, "workload.requests.large_value");
+    const uint64_t size =
+        DrawNumberOf(random_, {kValueBytesMax - 1024, kValueBytesMax, kValueBytesMax, kValueBytesMax + 1});
+    part.GetReflection()->SetString(&part, field, Bytes(size, 'L'));
+  });
+}
+
+RequestTime Episode::TimeSince(const ClusterTime::Mark& mark) const {
+  const ClusterTime& time = *client_.cluster_time;
+  return {.earliest_ms = std::min(time.SlowestKnownSince(mark), time.fastest_ms()),
+          .latest_ms = time.fastest_ms(),
+          .reached_ms = std::min(time.SlowestSince(mark), time.fastest_ms())};
 }
 
 std::vector<Bytes> Episode::DrawBorders(const ModelledMethod& method) {
@@ -360,7 +393,10 @@ Result<StoreAnswer> Episode::Exchange(const ModelledMethod& method, Message& req
                                             .rejection = std::nullopt,
                                             .had_unknown_attempt = false});
   const KeySpan rows = allowed ? RowsOf(method, request) : RowsOfArea(plan_.area);
+  const bool is_timed = client_.cluster_time != nullptr && plan_.area.mode == KeyMode::kRaw;
+  const ClusterTime::Mark sent = is_timed ? client_.cluster_time->mark() : ClusterTime::Mark();
   RegionChannel::Delivery delivery = channel_.Send(method, request, rows.begin, rows.end);
+  if (is_timed) check_.SetTime(TimeSince(sent), TimeSince(began_));
   logged.had_unknown_attempt = delivery.had_unknown_attempt;
   const Status& failure = delivery.answer.status();
   if (failure.code() == StatusCode::kTimeout || failure.code() == StatusCode::kCancelled) return failure;
@@ -404,6 +440,7 @@ uint64_t Episode::Duplicates() const {
 bool Episode::IsWrongDespiteDuplicates() const {
   if (!log_.back().is_for_model) return true;
   ResponseCheck lenient(FrontOf(plan_.area));
+  if (client_.cluster_time != nullptr) lenient.SetTime(TimeSince(began_), TimeSince(began_));
   for (const Logged& logged : log_) {
     Status status = lenient.AddUnanswered(*logged.method, *logged.request);
     if (status.ok() && logged.is_for_model) {

@@ -9,6 +9,7 @@
 
 #include "api/proto/accesspb.pb.h"
 #include "runtime/base/key_span.h"
+#include "workloads/cluster_time.h"
 #include "workloads/requests/region_channel.h"
 #include "workloads/requests/request_generator.h"
 
@@ -37,6 +38,11 @@ struct EpisodePlan {
   bool single_store = false;
   /// Each lock is its own primary, so that garbage collection can resolve whatever a killed client leaves.
   bool independent_locks = false;
+  /// Raw keys get TTLs of a second or two, and it pauses for up to this long in all, so that they expire. Requires a
+  /// client with `cluster_time`.
+  Duration expiry_pauses{};
+  /// One value is of the greatest size, or just beside that.
+  bool has_large_value = false;
   Listener listener = nullptr;  ///< Sees each request whose answer agreed with the model.
 };
 
@@ -63,6 +69,7 @@ class Episode {
   Result<std::vector<uint64_t>> TakeTimestamps();
   Status SendAll();
   void SplitAtBorders();
+  void PauseForExpiry();
   Status ClearRange(const RequestVocabulary& vocabulary);
   Status ReadFinalState(const RequestVocabulary& vocabulary);
   Result<StoreAnswer> Exchange(const ModelledMethod& method, Message& request);
@@ -75,6 +82,8 @@ class Episode {
   KeySpan RowsOf(const ModelledMethod& method, const Message& request) const;
   /// Whether the log is wrong even if each write was also delivered at other times.
   bool IsWrongDespiteDuplicates() const;
+  void EnlargeValue(Message& request);
+  RequestTime TimeSince(const ClusterTime::Mark& mark) const;
   void NoteLocks(const Message& request);
   uint64_t Duplicates() const;
 
@@ -86,6 +95,9 @@ class Episode {
   PossibleLocks& locks_;
   ResponseCheck check_;
   uint64_t duplicates_before_;
+  ClusterTime::Mark began_;
+  Duration pauses_left_ = plan_.expiry_pauses;
+  bool owes_large_value_ = plan_.has_large_value;
   uint64_t first_timestamp_ = 0;
   bool is_state_known_ = true;  ///< False: a refused request may have been applied in part.
   /// Rendered only for a report.

@@ -12,10 +12,19 @@ namespace {
 
 /// Room for the mode and keyspace of API V2, and for the zero byte with which a scan resumes.
 constexpr size_t kRawBoundBytesMax = 4 + kKeyBytesMax + 1;
-/// Stores may disagree about the time by this much when clocks are stepped.
+/// Where their time is not known, stores may disagree about it by this much.
 constexpr uint64_t kTtlToleranceS = uint64_t{24} * 3600;
 
 using Crc64Xz = boost::crc_optimal<64, 0x42F0E1EBA9EA3693, UINT64_MAX, UINT64_MAX, true, true>;
+
+uint64_t SecondsRoundedUp(uint64_t ms) {
+  return ms / 1000 + (ms % 1000 == 0 ? 0 : 1);
+}
+
+/// A key that is present has a second left at least.
+uint64_t SecondsLeft(uint64_t expires_s, uint64_t now_ms) {
+  return expires_s - std::min(expires_s - 1, SecondsRoundedUp(now_ms));
+}
 
 void SetRawPair(const Bytes& key, const Bytes& value, bool key_only, kvrpcpb::KvPair& pair) {
   pair.set_key(key);
@@ -24,7 +33,32 @@ void SetRawPair(const Bytes& key, const Bytes& value, bool key_only, kvrpcpb::Kv
 
 }  // namespace
 
-Status RawModel::Apply(StoreMethod method, const ModelCall& call) {
+void RawModel::RemoveExpired(const RequestTime& time) {
+  const auto is_over = [&time](const auto& pair) {
+    return pair.second.latest_s != 0 && pair.second.latest_s <= time.reached_ms / 1000;
+  };
+  std::erase_if(entries_, is_over);
+  for (auto& [family, entries] : others_) std::erase_if(entries, is_over);
+}
+
+std::vector<RawModel> RawModel::AfterOneExpiry(const RequestTime& time) const {
+  const auto may_be_over = [&time](const Entry& entry) {
+    return entry.earliest_s != 0 && entry.earliest_s <= time.latest_ms / 1000;
+  };
+  std::vector<RawModel> models;
+  for (const auto& [key, entry] : entries_) {
+    if (may_be_over(entry)) models.emplace_back(*this).entries_.erase(key);
+  }
+  for (const auto& [family, entries] : others_) {
+    for (const auto& [key, entry] : entries) {
+      if (may_be_over(entry)) models.emplace_back(*this).others_.at(family).erase(key);
+    }
+  }
+  return models;
+}
+
+Status RawModel::Apply(StoreMethod method, const ModelCall& call, std::optional<RequestTime> time) {
+  time_ = time;
   const google::protobuf::FieldDescriptor* const field = call.request.GetDescriptor()->FindFieldByName("cf");
   const Bytes family = field == nullptr ? "" : call.request.GetReflection()->GetString(call.request, field);
   if (family.empty() || family == "default") return Dispatch(method, call);
@@ -62,8 +96,17 @@ Status RawModel::CheckKey(const Bytes& key) const {
 
 Status RawModel::Store(const Bytes& key, const Bytes& value, uint64_t ttl_s) {
   ORRERY_RETURN_IF_ERROR(CheckKey(key));
-  entries_[key] = {.value = value, .ttl_s = ttl_s};
-  return RejectUnless(ttl_s <= kRawTtlMaxS);
+  ORRERY_RETURN_IF_ERROR(RejectUnless(ttl_s <= kRawTtlMaxS && value.size() <= kValueBytesMax));
+  Entry& entry = entries_[key] = {.value = value, .ttl_s = ttl_s};
+  if (ttl_s == 0 || !time_) return Status::Ok();
+  entry.earliest_s = SecondsRoundedUp(time_->earliest_ms) + ttl_s;
+  entry.latest_s = SecondsRoundedUp(time_->latest_ms) + ttl_s;
+  return Status::Ok();
+}
+
+Status RawModel::CheckBatch(const Bytes& key, const Bytes& value, int rows, size_t& bytes) const {
+  bytes += key.size() - front_.size() + value.size();
+  return RejectUnless(value.size() <= kValueBytesMax && (rows == 1 || bytes <= kBatchBytesMax));
 }
 
 Status RawModel::Erase(const Bytes& key) {
@@ -103,6 +146,12 @@ Status RawModel::GetKeyTtl(const kvrpcpb::RawGetKeyTTLRequest& request, const kv
   const auto entry = entries_.find(request.key());
   response.set_not_found(entry == entries_.end());
   const uint64_t ttl_s = entry == entries_.end() ? 0 : entry->second.ttl_s;
+  if (ttl_s != 0 && time_) {
+    const uint64_t least = SecondsLeft(entry->second.earliest_s, time_->latest_ms);
+    const uint64_t most = SecondsLeft(entry->second.latest_s, time_->earliest_ms);
+    response.set_ttl(std::max(least, std::min(seen.ttl(), most)));
+    return CheckKey(request.key());
+  }
   const bool near = ttl_s != 0 && std::max(ttl_s, seen.ttl()) - std::min(ttl_s, seen.ttl()) <= kTtlToleranceS;
   response.set_ttl(near ? seen.ttl() : ttl_s);
   return CheckKey(request.key());
@@ -154,9 +203,11 @@ Status RawModel::Put(const kvrpcpb::RawPutRequest& request, kvrpcpb::RawPutRespo
 Status RawModel::BatchPut(const kvrpcpb::RawBatchPutRequest& request, kvrpcpb::RawBatchPutResponse& /*response*/) {
   const int ttls = request.ttls_size();
   ORRERY_RETURN_IF_ERROR(RejectUnless(ttls <= 1 || ttls == request.pairs_size()));
+  size_t bytes = 0;
   for (int i = 0; i < request.pairs_size(); ++i) {
     const uint64_t ttl_s = ttls == 0 ? 0 : request.ttls(std::min(i, ttls - 1));
     ORRERY_RETURN_IF_ERROR(Store(request.pairs(i).key(), request.pairs(i).value(), ttl_s));
+    ORRERY_RETURN_IF_ERROR(CheckBatch(request.pairs(i).key(), request.pairs(i).value(), i + 1, bytes));
   }
   return Status::Ok();
 }
@@ -181,6 +232,7 @@ Status RawModel::DeleteRange(const kvrpcpb::RawDeleteRangeRequest& request,
 Status RawModel::CompareAndSwap(const kvrpcpb::RawCASRequest& request, kvrpcpb::RawCASResponse& response) {
   ORRERY_RETURN_IF_ERROR(CheckKey(request.key()));
   ORRERY_RETURN_IF_ERROR(RejectUnless(request.delete_() || request.ttl() <= kRawTtlMaxS));
+  ORRERY_RETURN_IF_ERROR(RejectUnless(request.value().size() <= kValueBytesMax));
   const auto entry = entries_.find(request.key());
   const bool exists = entry != entries_.end();
   response.set_previous_not_exist(!exists);
@@ -192,10 +244,13 @@ Status RawModel::CompareAndSwap(const kvrpcpb::RawCASRequest& request, kvrpcpb::
 }
 
 Status RawModel::Mutate(const kvrpcpb::PrewriteRequest& request, kvrpcpb::RawBatchPutResponse& /*response*/) {
+  size_t bytes = 0;
+  int rows = 0;
   for (const kvrpcpb::Mutation& mutation : request.mutations()) {
     const bool puts = mutation.op() == kvrpcpb::Put;
     ORRERY_RETURN_IF_ERROR(RejectUnless(puts || mutation.op() == kvrpcpb::Del));
     ORRERY_RETURN_IF_ERROR(puts ? Store(mutation.key(), mutation.value(), 0) : Erase(mutation.key()));
+    ORRERY_RETURN_IF_ERROR(CheckBatch(mutation.key(), mutation.value(), ++rows, bytes));
   }
   return Status::Ok();
 }

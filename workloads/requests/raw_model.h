@@ -1,6 +1,8 @@
 #pragma once
 
+#include <cstdint>
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -11,22 +13,35 @@
 
 namespace orrery {
 
-/// The raw methods of a store, on one ordered map for each column family. It has no clock: TTLs must outlast it. Does
-/// not suspend.
+/// Bounds on the time that the store knew while it served a request, in milliseconds since 1970.
+struct RequestTime {
+  uint64_t earliest_ms = 0;
+  uint64_t latest_ms = 0;
+  uint64_t reached_ms = 0;  ///< As `earliest_ms`, but 0 if the store may have known no time.
+};
+
+/// The raw methods of a store, on one ordered map for each column family. Does not suspend.
 class RawModel {
  public:
   /// `front`: the mode and keyspace that keys begin with in API V2; empty for V1.
   explicit RawModel(Bytes front = {}) : front_(std::move(front)) {}
 
-  /// Requires: a raw method.
-  Status Apply(StoreMethod method, const ModelCall& call);
+  /// Without a `time`, TTLs must outlast the model. Requires: a raw method.
+  Status Apply(StoreMethod method, const ModelCall& call, std::optional<RequestTime> time = std::nullopt);
+  /// Removes the keys that must have expired when a request is served.
+  void RemoveExpired(const RequestTime& time);
+  /// For each key that may have expired by then, this model without it.
+  std::vector<RawModel> AfterOneExpiry(const RequestTime& time) const;
 
-  bool operator==(const RawModel&) const = default;
+  bool operator==(const RawModel& other) const { return entries_ == other.entries_ && others_ == other.others_; }
 
  private:
   struct Entry {
     Bytes value;
     uint64_t ttl_s = 0;
+    /// Bounds on when it expires, in seconds since 1970; 0 if it does not, or if the time is not known.
+    uint64_t earliest_s = 0;
+    uint64_t latest_s = 0;
 
     bool operator==(const Entry&) const = default;
   };
@@ -38,6 +53,8 @@ class RawModel {
   Status CheckKey(const Bytes& key) const;
   Status Store(const Bytes& key, const Bytes& value, uint64_t ttl_s);
   Status Erase(const Bytes& key);
+  /// Checks the size of a batch that has grown by one row.
+  Status CheckBatch(const Bytes& key, const Bytes& value, int rows, size_t& bytes) const;
   /// In the order of the scan. Backwards, the range is [end, start).
   Result<Pairs> PairsIn(const Bytes& start, const Bytes& end, bool reverse) const;
 
@@ -57,7 +74,8 @@ class RawModel {
   Status Mutate(const kvrpcpb::PrewriteRequest& request, kvrpcpb::RawBatchPutResponse& response);
 
   Bytes front_;
-  Entries entries_;  ///< Of `default`, or of the request's column family while it is applied.
+  std::optional<RequestTime> time_;  ///< Of the request that is being applied.
+  Entries entries_;                  ///< Of `default`, or of the request's column family while it is applied.
   std::map<Bytes, Entries> others_ = {{"lock", {}}, {"write", {}}};
 };
 

@@ -7,7 +7,8 @@ namespace orrery {
 
 /// Each operation is one episode of generated requests, raw (`put`) or transactional (`transact`), or a few
 /// administrative requests (`inspect`). An episode uses the default keyspace through either API version, or a keyspace
-/// of its own.
+/// of its own. In a few raw episodes keys expire (`hold`), and very few episodes have a value at the size limit
+/// (`import`).
 class RequestsWorkload final : public AdminWorkload {
  public:
   static constexpr std::string_view kName = "requests";

@@ -61,8 +61,15 @@ std::string StoreAnswer::ToString() const {
   return rejection ? "the rejection \"" + *rejection + "\"" : "{" + response->ShortDebugString() + "}";
 }
 
-Status ResponseCheck::State::Apply(const ModelledMethod& method, const ModelCall& call) {
-  return method.mode == KeyMode::kRaw ? raw.Apply(method.method, call) : txn.Apply(method.method, call);
+Status ResponseCheck::State::Apply(const ModelledMethod& method, const ModelCall& call,
+                                   std::optional<RequestTime> time) {
+  return method.mode == KeyMode::kRaw ? raw.Apply(method.method, call, time) : txn.Apply(method.method, call);
+}
+
+void ResponseCheck::SetTime(const RequestTime& request, const RequestTime& episode) {
+  request_time_ = request;
+  episode_time_ = episode;
+  for (State& state : states_) state.raw.RemoveExpired(request);
 }
 
 Status ResponseCheck::AddUnanswered(const ModelledMethod& method, const Message& request) {
@@ -79,11 +86,17 @@ Result<std::vector<ResponseCheck::State>> ResponseCheck::Reachable() const {
   std::vector<State> reachable = states_;
   for (size_t i = 0; i < reachable.size(); ++i) {
     if (reachable.size() > kPossibleStatesMax) return ModelUndefined("too many states are possible");
+    if (request_time_) {
+      for (RawModel& raw : reachable[i].raw.AfterOneExpiry(*request_time_)) {
+        AddIfNew(State{.raw = std::move(raw), .txn = reachable[i].txn}, reachable);
+      }
+    }
     for (const auto& [method, request] : unanswered_) {
       State next = reachable[i];
       const std::unique_ptr<Message> unseen = NewMessage(method->response);
       const std::unique_ptr<Message> expected = NewMessage(method->response);
-      const Status applied = next.Apply(*method, {.request = *request, .seen = *unseen, .expected = *expected});
+      const Status applied =
+          next.Apply(*method, {.request = *request, .seen = *unseen, .expected = *expected}, episode_time_);
       if (applied.code() == StatusCode::kCancelled) return applied;
       if (applied.ok()) AddIfNew(std::move(next), reachable);
     }
@@ -98,8 +111,8 @@ Status ResponseCheck::Check(const ModelledMethod& method, const Message& request
   for (const State& state : reachable) {
     State next = state;
     StoreAnswer expected{.response = NewMessage(method.response)};
-    const Status applied =
-        next.Apply(method, {.request = request, .seen = *answer.response, .expected = *expected.response});
+    const Status applied = next.Apply(
+        method, {.request = request, .seen = *answer.response, .expected = *expected.response}, request_time_);
     if (applied.code() == StatusCode::kCancelled) return applied;
     if (!applied.ok()) expected.rejection = applied.message();
     const bool matches = expected.rejection
@@ -127,7 +140,7 @@ bool ResponseCheck::IsInvalid(const ModelledMethod& method, const Message& reque
   State state = states_.front();
   const std::unique_ptr<Message> unseen = NewMessage(method.response);
   const std::unique_ptr<Message> expected = NewMessage(method.response);
-  return state.Apply(method, {.request = request, .seen = *unseen, .expected = *expected}).code() ==
+  return state.Apply(method, {.request = request, .seen = *unseen, .expected = *expected}, request_time_).code() ==
          StatusCode::kInvalidArgument;
 }
 

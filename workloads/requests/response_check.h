@@ -32,6 +32,9 @@ class ResponseCheck {
   /// `raw_front`: as in RawModel.
   explicit ResponseCheck(const Bytes& raw_front) : states_{{.raw = RawModel(raw_front), .txn = {}}} {}
 
+  /// From now on raw keys expire. `request`: while the next request to be checked was under way. `episode`: since the
+  /// first one was sent.
+  void SetTime(const RequestTime& request, const RequestTime& episode);
   /// An attempt at `request` has an unknown outcome. kCancelled: its possible effects cannot be enumerated.
   Status AddUnanswered(const ModelledMethod& method, const google::protobuf::Message& request);
   /// kCorruption: no possible state explains the answer; the message says what was expected. kCancelled: the state is
@@ -49,7 +52,7 @@ class ResponseCheck {
     RawModel raw;
     TxnModel txn;
 
-    Status Apply(const ModelledMethod& method, const ModelCall& call);
+    Status Apply(const ModelledMethod& method, const ModelCall& call, std::optional<RequestTime> time);
     bool operator==(const State&) const = default;
   };
   struct Unanswered {
@@ -57,11 +60,13 @@ class ResponseCheck {
     std::unique_ptr<google::protobuf::Message> request;
   };
 
-  /// The states, and all that the unanswered requests lead to from them.
+  /// The states, and all that the unanswered requests and expiries lead to from them.
   Result<std::vector<State>> Reachable() const;
 
   std::vector<State> states_;
   std::vector<Unanswered> unanswered_;
+  std::optional<RequestTime> request_time_;
+  std::optional<RequestTime> episode_time_;
 };
 
 }  // namespace orrery

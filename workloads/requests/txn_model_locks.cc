@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/limits.h"
 #include "workloads/requests/txn_model.h"
 
 namespace orrery {
@@ -57,6 +58,7 @@ Status TxnModel::CheckPrewrite(const PrewriteRequest& request) {
   for (const Bytes& secondary : request.secondaries()) ORRERY_RETURN_IF_ERROR(CheckKey(secondary));
   for (const kvrpcpb::Mutation& mutation : request.mutations()) {
     ORRERY_RETURN_IF_ERROR(RejectUnless(std::ranges::count(kOps, mutation.op()) > 0));
+    ORRERY_RETURN_IF_ERROR(RejectUnless(mutation.value().size() <= kValueBytesMax));
   }
   for (const auto& constraint : request.for_update_ts_constraints()) {
     ORRERY_RETURN_IF_ERROR(RejectUnless(constraint.index() < static_cast<uint32_t>(request.mutations_size())));

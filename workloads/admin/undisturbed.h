@@ -1,0 +1,27 @@
+#pragma once
+
+#include <cstdint>
+
+#include "workloads/workload.h"
+
+namespace orrery {
+
+/// Tells whether anything since its construction may have made a request fail that is tried only once, or whose
+/// failure nobody reports. Requires: `client.observer`. Nothing here suspends.
+class Undisturbed {
+ public:
+  /// `client` outlives it.
+  explicit Undisturbed(const WorkloadClient& client);
+
+  /// No fault, restart, election, failing call, short timeout or lack of memory has come between.
+  bool holds() const;
+
+ private:
+  uint64_t Disturbances() const;
+
+  const WorkloadClient& client_;
+  Instant began_;
+  uint64_t disturbances_;
+};
+
+}  // namespace orrery

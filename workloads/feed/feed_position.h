@@ -1,0 +1,34 @@
+#pragma once
+
+#include <string>
+
+#include "api/timestamp.h"
+
+namespace orrery {
+
+/// Judges the timestamps of what one feed hands to its user. Each function returns why that is wrong, or an empty text.
+/// Nothing here suspends.
+class FeedPosition {
+ public:
+  /// As in FeedOptions.
+  struct Bounds {
+    Timestamp from;
+    Timestamp until = {};
+    bool snapshot = false;
+    bool ordered = true;
+  };
+
+  explicit FeedPosition(const Bounds& bounds)
+      : bounds_(bounds), checkpoint_(bounds.snapshot ? bounds.from.Previous() : bounds.from) {}
+
+  std::string OnEvent(Timestamp commit);
+  /// `cursor` and `has_ended` are what the feed says of itself afterwards.
+  std::string OnCheckpoint(Timestamp checkpoint, Timestamp cursor, bool has_ended);
+
+ private:
+  Bounds bounds_;
+  Timestamp checkpoint_;
+  Timestamp newest_event_;
+};
+
+}  // namespace orrery
