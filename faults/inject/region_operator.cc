@@ -71,7 +71,9 @@ std::vector<const Region*> Mergeable(const std::map<RegionId, Region>& regions) 
     const auto next = by_begin.find(region.end);
     if (!MayMergeAt(region.end) || next == by_begin.end()) continue;
     all.push_back(&region);
-    if (VotingStores(region) == VotingStores(*next->second)) ready.push_back(&region);
+    const Region& target = *next->second;
+    const auto is_there = [&](const RegionMember& member) { return target.MemberOn(member.life.store) != nullptr; };
+    if (std::ranges::all_of(region.members, is_there)) ready.push_back(&region);
   }
   return ready.empty() ? all : ready;
 }
