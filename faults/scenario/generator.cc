@@ -47,7 +47,8 @@ constexpr std::array kChurnTempos = {1, 1, 2, 4};
 /// Faults that leave every quorum intact. They starve no run, so more runs can have them than the others.
 constexpr std::array kNuisances = {
     Churn{FaultKind::kDropRegion, 0.3, milliseconds(1200)}, Churn{FaultKind::kDelayedDuplicates, 0.1, seconds(2)},
-    Churn{FaultKind::kLowMemory, 0.1, seconds(2)}, Churn{FaultKind::kLateJob, 0.1, seconds(1)}};
+    Churn{FaultKind::kLowMemory, 0.1, seconds(2)},          Churn{FaultKind::kLateJob, 0.1, seconds(1)},
+    Churn{FaultKind::kBitFlip, 0.06, milliseconds(1500)},   Churn{FaultKind::kRottenSectors, 0.06, milliseconds(1500)}};
 
 /// In a volley, one fault strikes several times at nearly the same instant, as after a common cause.
 constexpr double kVolleyShare = 0.15;
@@ -188,6 +189,13 @@ std::optional<FaultKind> CauseOf(Moment moment) {
   }
 }
 
+/// Whether the fault seldom finds anything to hit without that action of the operator.
+bool DependsOn(const FaultPlan& plan, FaultKind action) {
+  // A short run has no tables unless its engines are compacted.
+  const bool damages_tables = plan.kind == FaultKind::kBitFlip || plan.kind == FaultKind::kRottenSectors;
+  return (damages_tables && action == FaultKind::kCompactEngine) || (plan.moment && CauseOf(*plan.moment) == action);
+}
+
 std::vector<FaultPlan> DrawDenseFaults(const Scenario& pool, uint32_t count, const Random& random) {
   std::vector<FaultPlan> faults = ChooseFaults(pool.faults, count, random);
   for (size_t i = 0; i < faults.size(); ++i) {
@@ -208,7 +216,7 @@ std::vector<FaultPlan> DrawChurn(const std::vector<FaultPlan>& faults, const Ran
   const int tempo = kChurnTempos.at(random.Split("tempo").Below(kChurnTempos.size()));
   std::vector<FaultPlan> plans;
   for (const Churn& churn : kChurn) {
-    const auto waits = [&](const FaultPlan& plan) { return plan.moment && CauseOf(*plan.moment) == churn.kind; };
+    const auto waits = [&](const FaultPlan& plan) { return DependsOn(plan, churn.kind); };
     if (random.Split(FaultName(churn.kind)).Chance(churn.share) || std::ranges::any_of(faults, waits)) {
       // A region that waits to be halved takes no other order.
       plans.push_back({.kind = churn.kind, .every = churn.every / (churn.kind == FaultKind::kHalveRegion ? 1 : tempo)});
@@ -269,9 +277,9 @@ Scenario Generate(const Scenario& pool, uint64_t seed) {
   run.safety += start;
   const uint32_t faults = CountIn(generation.faults, random.Split("fault count"));
   std::vector<FaultPlan> present = DrawDenseFaults(pool, faults, random.Split("faults"));
+  if (faults > 0) AddNuisances(random.Split("nuisances"), present);
   const std::vector<FaultPlan> churn = DrawChurn(present, random.Split("churn"));
   present.insert(present.begin(), churn.begin(), churn.end());
-  if (faults > 0) AddNuisances(random.Split("nuisances"), present);
   if (faults > 0 && random.Split("has volley").Chance(kVolleyShare)) {
     run.faults.push_back(DrawVolley(start, pool.safety, random.Split("volley")));
   }
