@@ -12,6 +12,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/task_group.h"
 #include "runtime/runtime.h"
 #include "workloads/admin/pd_gateway.h"
 #include "workloads/etcd/etcd_episode.h"
@@ -362,25 +363,7 @@ Status EtcdWorkload::UseLease(const Attempt& attempt) {
   if (lease.renewals_left == 0) return CheckLease(attempt, lease);
   --lease.renewals_left;
   lease.term = 0;
-  if (attempt.step.draw.Chance(0.1)) {
-    etcdserverpb::LeaseRevokeRequest request;
-    const Lease ended = std::exchange(lease, {});
-    request.set_id(ended.id);
-    const auto revoked = Call<etcdserverpb::LeaseRevokeResponse>(attempt, "Lease/LeaseRevoke", request);
-    if (IsRefusal(revoked.status(), "lease not found")) {
-      ORRERY_RETURN_IF_ERROR(CheckMayHaveExpired(attempt, ended));
-      return attempt.step.client.Explain(RefusalCause::kGone, revoked.status());
-    }
-    ORRERY_RETURN_IF_ERROR(revoked.status());
-    ORRERY_ASSIGN_OR_RETURN(const int64_t revision, Read(attempt, 0));
-    ORRERY_RETURN_IF_ERROR(
-        Require(!ledger_.known().at(revision).contains(LeasedKeyOf(request.id())), "a key outlives its revoked lease"));
-    etcdserverpb::LeaseTimeToLiveRequest question;
-    question.set_id(ended.id);
-    ORRERY_ASSIGN_OR_RETURN(const auto left,
-                            Call<etcdserverpb::LeaseTimeToLiveResponse>(attempt, "Lease/LeaseTimeToLive", question));
-    return Require(left.ttl() < 0, "a revoked lease still exists");
-  }
+  if (attempt.step.draw.Chance(0.1)) return Revoke(attempt, lease);
   etcdserverpb::LeaseKeepAliveRequest request;
   request.set_id(lease.id);
   const Instant sent = attempt.step.client.runtime.clock.Now();
@@ -389,6 +372,36 @@ Status EtcdWorkload::UseLease(const Attempt& attempt) {
   if (renewed.ttl() == 0) return OnLeaseRefused(attempt, lease);
   lease.safe_until = sent + kLeaseAtLeast;
   return Require(renewed.ttl() == kLeaseSeconds, "a lease is renewed for another TTL than it was granted");
+}
+
+Status EtcdWorkload::Revoke(const Attempt& attempt, Lease& lease) {
+  etcdserverpb::LeaseRevokeRequest request;
+  const Lease ended = std::exchange(lease, {});
+  request.set_id(ended.id);
+  const auto revoked = Call<etcdserverpb::LeaseRevokeResponse>(attempt, "Lease/LeaseRevoke", request);
+  if (IsRefusal(revoked.status(), "lease not found")) {
+    ORRERY_RETURN_IF_ERROR(CheckMayHaveExpired(attempt, ended));
+    return attempt.step.client.Explain(RefusalCause::kGone, revoked.status());
+  }
+  ORRERY_RETURN_IF_ERROR(revoked.status());
+  ORRERY_ASSIGN_OR_RETURN(const int64_t revision, Read(attempt, 0));
+  ORRERY_RETURN_IF_ERROR(
+      Require(!ledger_.known().at(revision).contains(LeasedKeyOf(request.id())), "a key outlives its revoked lease"));
+  etcdserverpb::LeaseTimeToLiveRequest question;
+  question.set_id(ended.id);
+  ORRERY_ASSIGN_OR_RETURN(const auto left,
+                          Call<etcdserverpb::LeaseTimeToLiveResponse>(attempt, "Lease/LeaseTimeToLive", question));
+  return Require(left.ttl() < 0, "a revoked lease still exists");
+}
+
+/// Whichever of the two comes first, no key may remain.
+Status EtcdWorkload::RevokeDuringPut(const Attempt& attempt, Lease& lease) {
+  Status put;
+  TaskGroup putting(attempt.step.client.runtime.domain, {"leased put", attempt.step.client.index}, 1);
+  putting.Spawn("put", [&, id = lease.id] { put = Put(attempt, LeasedKeyOf(id), id); });
+  const Status revoked = Revoke(attempt, lease);
+  putting.JoinAll();
+  return put.code() == StatusCode::kCorruption ? put : revoked;
 }
 
 Status EtcdWorkload::Grant(const Attempt& attempt, Lease& lease) {
@@ -402,6 +415,7 @@ Status EtcdWorkload::Grant(const Attempt& attempt, Lease& lease) {
   lease.id = granted.id();
   lease.renewals_left = attempt.step.draw.Below(5);
   lease.safe_until = sent + kLeaseAtLeast;
+  if (attempt.step.draw.Chance(0.2)) return RevokeDuringPut(attempt, lease);
   Status put = Put(attempt, LeasedKeyOf(lease.id), lease.id);
   if (IsRefusal(put, "lease not found")) return OnLeaseRefused(attempt, lease);
   lease.has_key = put.ok();

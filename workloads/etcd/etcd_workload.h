@@ -74,6 +74,8 @@ class EtcdWorkload final : public AdminWorkload {
   Status Follow(const Attempt& attempt, PdStream& stream, int64_t position);
   Status UseLease(const Attempt& attempt);
   Status Grant(const Attempt& attempt, Lease& lease);
+  Status Revoke(const Attempt& attempt, Lease& lease);
+  Status RevokeDuringPut(const Attempt& attempt, Lease& lease);
   Status CheckLease(const Attempt& attempt, Lease& lease);
   /// The cluster says that the lease is gone.
   Status OnLeaseRefused(const Attempt& attempt, Lease& lease);
