@@ -70,6 +70,12 @@ std::map<Bytes, Bytes> WithoutLeases(const EtcdLedger::Keys& keys) {
 
 }  // namespace
 
+EtcdWorkload::Attempt EtcdWorkload::Attempt::Renewed() const {
+  Attempt renewed = *this;
+  renewed.deadline = step.deadline.Earlier(Deadline::After(step.client.runtime.clock.Now(), kEtcdAttemptTimeout));
+  return renewed;
+}
+
 Operation EtcdWorkload::Draw(uint32_t /*client*/, Random random) const {
   return DrawFrom(kEtcdMix, random);
 }
@@ -146,14 +152,10 @@ bool EtcdWorkload::MayHaveForgottenUpTo(const ClusterObserver& cluster, int64_t 
 Status EtcdWorkload::RunEpisode(const Attempt& attempt) {
   Step& step = attempt.step;
   Clock& clock = step.client.runtime.clock;
-  const auto anew = [&] {
-    const Deadline deadline = step.deadline.Earlier(Deadline::After(clock.Now(), kEtcdAttemptTimeout));
-    return Attempt{.step = step, .member = attempt.member, .deadline = deadline, .value = {}};
-  };
   EtcdEpisode::Access access{
       .call = [&](const char* method, const auto& request,
-                  auto& response) { return Call(anew(), method, request, response); },
-      .read = [&](int64_t revision) { return Read(anew(), revision); },
+                  auto& response) { return Call(attempt.Renewed(), method, request, response); },
+      .read = [&](int64_t revision) { return Read(attempt.Renewed(), revision); },
       .may_lack = [&](int64_t at) { return ledger_.MayLack(at) || MayHaveForgottenUpTo(step.cluster, at + 1); },
       .now = [&clock] { return clock.Now(); }};
   if (!options().key_prefix.empty()) rare_lease_ids_.clear();  // They are the first instance's.
@@ -304,13 +306,13 @@ Status EtcdWorkload::RestoreAndBackUp(const Attempt& attempt) {
   const auto saved = backup::ExportEtcdKeys(cluster);
   ORRERY_RETURN_IF_ERROR(AsEtcdStatus(saved.status()));
   ORRERY_RETURN_IF_ERROR(Require(std::ranges::includes(*saved, restored), "a backup lacks keys that were restored"));
-  ORRERY_ASSIGN_OR_RETURN(int64_t revision, Read(attempt, 0));
+  ORRERY_ASSIGN_OR_RETURN(int64_t revision, Read(attempt.Renewed(), 0));
   while (WithoutLeases(ledger_.known().at(revision)) != *saved) {
     ORRERY_RETURN_IF_ERROR(Require(--revision >= floor, "a backup has the keys of no revision during its export"));
-    if (!ledger_.known().contains(revision)) ORRERY_RETURN_IF_ERROR(Read(attempt, revision).status());
+    if (!ledger_.known().contains(revision)) ORRERY_RETURN_IF_ERROR(Read(attempt.Renewed(), revision).status());
   }
   ORRERY_PROBE(client.runtime.probes, "workload.etcd.backup_checked");
-  return Call<etcdserverpb::DeleteRangeResponse>(attempt, "KV/DeleteRange", restored_keys).status();
+  return Call<etcdserverpb::DeleteRangeResponse>(attempt.Renewed(), "KV/DeleteRange", restored_keys).status();
 }
 
 Status EtcdWorkload::Watch(const Attempt& attempt) {

@@ -50,6 +50,9 @@ class EtcdWorkload final : public AdminWorkload {
     size_t member;
     Deadline deadline;
     Bytes value;  ///< For its put; no other has it.
+
+    /// The same with its whole time from now on, for an operation of many requests.
+    Attempt Renewed() const;
   };
   using Change = std::function<Status(EtcdLedger::Keys&)>;
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -10,6 +11,7 @@
 #include "runtime/runtime.h"
 #include "server/redis/commands/arguments.h"
 #include "workloads/admin/cluster_observer.h"
+#include "workloads/admin/undisturbed.h"
 
 namespace orrery {
 namespace {
@@ -19,6 +21,10 @@ constexpr Duration kCachePoll = milliseconds(100);
 constexpr Duration kCachePollPatience = milliseconds(500);
 /// The documented four seconds on a store's slow clock, and the interval at which it looks at that.
 constexpr Duration kStaleCacheMax = milliseconds(4400);
+/// A store that has missed the setting for notifications learns it within a few seconds.
+constexpr Duration kEventSettingSpreads = seconds(5);
+/// Longer than a lock that is left behind holds the feed back.
+constexpr Duration kEventDelayMax = seconds(4);
 
 }  // namespace
 
@@ -30,6 +36,9 @@ class CacheOperations::Trial {
   /// Returns what is still missing after the wait; empty if nothing is.
   Result<std::string> Run() {
     const ClusterObserver* const cluster = access_.client.observer;
+    // Each trial tells all stores of the setting again, but a store may shed one request.
+    std::optional<Undisturbed> undisturbed;
+    if (cluster != nullptr && all_.heard_ >= 2) undisturbed.emplace(access_.client);
     ORRERY_ASSIGN_OR_RETURN(RedisVisit reader, access_.connect(0));
     ORRERY_ASSIGN_OR_RETURN(RedisVisit writer, access_.connect(random_.Below(3)));
     ORRERY_RETURN_IF_ERROR(Prepare(reader, writer));
@@ -47,18 +56,24 @@ class CacheOperations::Trial {
       if (!is_stale() || polled - written < kStaleCacheMax) continue;
       if (cluster == nullptr) break;
       // A store that was paused may answer one poll before it looks at the time.
-      if (!IsCalm() && ++late_polls < 2) continue;
+      if (!WasCalm(Duration()) && ++late_polls < 2) continue;
       Require(false, "is stale in a cache beyond the bound");
       break;
     }
+    if (listens_ && !lacks_events()) ++all_.heard_;
     if (!is_stale() && !lacks_events()) return std::string();
-    // Events may wait for a lock.
+    // An expiry waits for the cluster's time, which may stand still.
+    const bool lacks_writes = listens_ && std::ranges::count(received_, "incrby") < increments_;
+    const bool is_due = undisturbed && undisturbed->holds() && WasCalm(kEventSettingSpreads) &&
+                        runtime_.clock.Now() - written >= kEventDelayMax;
+    Require(!lacks_writes || !is_due, "lacks the event of a write");
     return Printable(key_) + (is_stale() ? " is stale in a cache" : " lacks events");
   }
 
  private:
-  bool IsCalm() const {
-    const Duration span = runtime_.clock.Now() - began_;
+  /// During the trial, and for so long before it.
+  bool WasCalm(Duration before) const {
+    const Duration span = runtime_.clock.Now() - began_ + before;
     return access_.client.observer->LongestCalm(span) >= span;
   }
   bool is_stale() const { return cached_ && (*cached_ < increments_ || (expires_ && *cached_ > 0)); }

@@ -28,6 +28,7 @@ class CacheOperations {
 
   Bytes prefix_;
   bool announces_ = false;  ///< Some client has tried to turn notifications on.
+  int heard_ = 0;           ///< Trials that have received all their events.
   std::string violation_;
 };
 
