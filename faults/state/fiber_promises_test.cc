@@ -56,8 +56,9 @@ TEST_CASE_FIXTURE(IdleEtcdLeader, "StateChecker: each etcd lease has one deadlin
   const Instant now = world.ClockOf(NodeIdOf(kStore)).value();
   EtcdLessor& lessor = leader().lessor_.value();
   const auto grant = [&](int64_t logged_ttl, int64_t timed_ttl, bool is_queued = true) {
+    if (logged_ttl != 0) etcd().leases_[7] = logged_ttl;
+    if (timed_ttl != 0) lessor.Renew(7, logged_ttl, now - milliseconds(1));
     std::string kind = After([&] {
-      if (logged_ttl != 0) etcd().leases_[7] = logged_ttl;
       if (timed_ttl != 0) lessor.Renew(7, timed_ttl, now);
       if (!is_queued) lessor.by_deadline_.clear();
     });
