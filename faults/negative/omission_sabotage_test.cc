@@ -51,8 +51,16 @@ TEST_CASE("Sabotage: a region ends with a shard too few or too many, or a move i
   CHECK(ViolationUnder(run, {.request = pretend}) == "mismatched-shards");
 }
 
-/// With four clients, the last one listens.
-const SabotagedRun kListenerRounds{.workload = "access", .clients = 4, .operations = 40, .pause = milliseconds(100)};
+/// The first client only advances the rounds, and the last one listens. Only some rounds draw the role and the write
+/// that a sabotage needs, so other timings are tried until one run does not pass.
+std::string ViolationInRounds(const Sabotage& sabotage) {
+  SabotagedRun run{.workload = "access", .kinds = {OperationKind::kWriteGroup}, .clients = 4, .operations = 24};
+  for (const int pause_ms : {500, 700, 200, 400, 600}) {
+    run.pause = milliseconds(pause_ms);
+    if (std::string violation = ViolationUnder(run, sabotage); violation != "holds") return violation;
+  }
+  return "holds";
+}
 
 void GarblePermittedText(Bytes& bytes) {
   const size_t at = bytes.find("permitted");
@@ -63,22 +71,22 @@ TEST_CASE("Sabotage: a permitted stream leaves out a write") {
   const auto in_redis = [](RedisWords& words) {
     for (Bytes& word : words) GarblePermittedText(word);
   };
-  CHECK(ViolationUnder(kListenerRounds, {.command = in_redis}) == "outside-grant");
+  CHECK(ViolationInRounds({.command = in_redis}) == "outside-grant");
   const auto in_feeds = [](RpcMethod method, RpcReply& reply) {
     if (method == StoreMethod::kChanges) GarblePermittedText(reply.payload);
   };
-  CHECK(ViolationUnder(kListenerRounds, {.reply = in_feeds}) == "outside-grant");
+  CHECK(ViolationInRounds({.reply = in_feeds}) == "outside-grant");
 }
 
 TEST_CASE("Sabotage: a permitted stream is refused, or one that is not permitted delivers") {
   const auto subscribe_elsewhere = [](RedisWords& words) {
     if (words == RedisWords{"SUBSCRIBE", "streams/channel"}) words.back() = "forbidden";
   };
-  CHECK(ViolationUnder(kListenerRounds, {.command = subscribe_elsewhere}) == "outside-grant");
+  CHECK(ViolationInRounds({.command = subscribe_elsewhere}) == "outside-grant");
   const auto widen = [](RedisWords& words) {
     if (words == RedisWords{"MONITOR"}) words = {"SUBSCRIBE", "streams/channel"};
   };
-  CHECK(ViolationUnder(kListenerRounds, {.command = widen}) == "outside-grant");
+  CHECK(ViolationInRounds({.command = widen}) == "outside-grant");
 }
 
 }  // namespace

@@ -18,6 +18,7 @@ class SabotagedRedisStream final : public Stream {
       : honest_(std::move(honest)), sabotage_(sabotage) {}
 
   Status WriteAll(ByteView data, Deadline deadline) override {
+    if (data.starts_with("GET /")) return honest_->WriteAll(data, deadline);  // A request for a page.
     Bytes rewritten;
     RespReader reader({});
     reader.Feed(data);
