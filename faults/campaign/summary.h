@@ -59,7 +59,7 @@ struct CampaignSummary {
   SightingsByScenario sightings;
   std::map<std::string, JudgedShare> judged;  ///< By liveness invariant, over all seeds.
   std::map<std::string, WorkloadTotals> workloads;
-  FeatureMatrix matrix;                       ///< Without the canaries.
+  FeatureMatrix matrix;  ///< Without the canaries.
   std::vector<MinimalRun> minimal_runs;
   std::vector<KnownFailure> known;
   std::vector<CanaryRun> canaries;
