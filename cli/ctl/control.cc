@@ -108,6 +108,16 @@ void FinalizeNewCluster(Session& session) {
         EscapeLine(finalized.message()));
 }
 
+/// Nothing tells an interrupted `ctl init` from an upgrade that may still be rolled back, so the operator decides.
+void WarnUnlessFinalized(Session& session) {
+  const Deadline soon = session.until.Earlier(Deadline::After(session.runtime.clock.Now(), kStartGrace));
+  if (IsKnownFinalized(session, soon)) return;
+  Print(stderr,
+        "warning: the cluster version may not be final; see `ctl upgrade status`. If an earlier `ctl init` was "
+        "interrupted, finish it with `ctl upgrade finalize`{}\n",
+        session.cluster.placement.members.empty() ? "" : " and `ctl config set adapt_raw=true`");
+}
+
 Status SplitAtListedKeys(Session& session) {
   const std::vector<Bytes> rows(session.cluster.split_rows.begin(), session.cluster.split_rows.end());
   PdClient pd(session.runtime, session.rpc, WhomToAsk(session.cluster));
@@ -143,6 +153,7 @@ Status Init(Session& session, const ControlArguments& arguments) {
   if (!existed) ORRERY_RETURN_IF_ERROR(initialised);
   if (is_new && !existed && !arguments.no_finalize) FinalizeNewCluster(session);
   if (!arguments.no_wait) ORRERY_RETURN_IF_ERROR(AwaitListedStores(session, arguments.wait_for_all));
+  if (!is_new && !arguments.no_finalize && !arguments.no_wait) WarnUnlessFinalized(session);
   if (!session.cluster.split_rows.empty() && arguments.no_wait) {
     Print(stderr, "warning: with --no-wait the split keys are not applied; `ctl init --if-new` does that later\n");
   } else if (!session.cluster.split_rows.empty()) {

@@ -31,7 +31,7 @@ class Reconfiguration(Cluster):
         for store in self.ports:
             self.start(store, "--new")
         self.ctl("init", "--no-finalize")
-        self.ctl("init")
+        self.refused(OK, ["ctl upgrade finalize", "adapt_raw=true"], "ctl", "init", "-c", self.config)
         self.ctl("init", "--if-new")
         self.kill(3)
         self.refused(UNAVAILABLE, ["store 3 does not answer"], "ctl", "upgrade", "finalize", "-c", self.config)
