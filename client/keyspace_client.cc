@@ -75,6 +75,13 @@ Result<KeyspaceOverview> FindKeyspace(PdClient& pd, std::string_view name, Deadl
   return Status(StatusCode::kNotFound, "there is no keyspace " + Printable(name) + ": see `ctl keyspace list`");
 }
 
+Status EnsureKeyspace(PdClient& pd, const KeyspaceOverview& wanted, Deadline deadline) {
+  const Status created = pd.Ask(PdAdminMethod::kCreateKeyspace, EncodePd(wanted), deadline).status();
+  const bool exists = created.code() == StatusCode::kAlreadyExists ||
+                      (created.code() == StatusCode::kUnknownOutcome && FindKeyspace(pd, wanted.name, deadline).ok());
+  return exists ? Status::Ok() : created;
+}
+
 Result<KeyspaceList> DeleteKeyspace(Runtime& runtime, RpcClient& rpc, PdClient& pd, ClientOptions options,
                                     const KeyspaceOverview& keyspace, FunctionRef<Deadline()> next_deadline) {
   options.keyspace = Keyspace{keyspace.id};

@@ -6,7 +6,7 @@
 #include "client/options.h"
 #include "runtime/base/function_ref.h"
 
-/// Keyspaces by name. Both functions suspend, and return the errors of PdClient too.
+/// Keyspaces by name. All functions suspend, and return the errors of PdClient too.
 namespace orrery {
 
 class PdClient;
@@ -15,6 +15,9 @@ struct Runtime;
 
 /// kNotFound names the keyspace.
 Result<KeyspaceOverview> FindKeyspace(PdClient& pd, std::string_view name, Deadline deadline);
+
+/// Creates the keyspace, with a number of at least `wanted.id`, unless it exists.
+Status EnsureKeyspace(PdClient& pd, const KeyspaceOverview& wanted, Deadline deadline);
 
 /// Erases the raw and the transactional data of a keyspace, then removes its name, and returns the remaining keyspaces.
 /// From cluster version 4 on it first makes the regions refuse new data of the keyspace, for good.

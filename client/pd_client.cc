@@ -21,6 +21,12 @@ constexpr Duration kBackoffMin = milliseconds(10);
 constexpr Duration kBackoffMax = milliseconds(500);
 constexpr Duration kEagerBackoffMax = milliseconds(50);
 
+/// Whether the effect of a request can be the reason why its repetition is refused.
+bool MayContradictItself(RpcMethod method) {
+  return method == RpcMethod(PdAdminMethod::kCreateKeyspace) || method == RpcMethod(PdAdminMethod::kCancel) ||
+         method == RpcMethod(PdMethod::kChangeRegion);
+}
+
 }  // namespace
 
 PdClient::PdClient(Runtime& runtime, RpcClient& rpc, std::vector<StoreId> members)
@@ -48,7 +54,11 @@ Result<Bytes> PdClient::Ask(RpcMethod method, const Bytes& request, Deadline dea
     const bool is_refusal =
         IsAccessDenied(reply.status) || code == StatusCode::kVersionMismatch || code == StatusCode::kNoSpace;
     if (maybe_done && is_refusal) return Status(StatusCode::kUnknownOutcome, reply.status.ToString());
-    if (!IsRetryable(code) && code != StatusCode::kUnknownOutcome) return reply.status;
+    if (!IsRetryable(code) && code != StatusCode::kUnknownOutcome) {
+      if (!maybe_done || !MayContradictItself(method)) return reply.status;
+      return Status(StatusCode::kUnknownOutcome,
+                    "an attempt whose answer was lost may have succeeded; the next one got " + reply.status.ToString());
+    }
     if (code != StatusCode::kBusy && !reply.answered) {
       router_.Miss(target);
     } else if (code != StatusCode::kBusy) {

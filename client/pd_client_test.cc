@@ -22,9 +22,9 @@ namespace {
 /// A member of the placement driver that fails with the given codes, in turn.
 class FailingDriver final : public Node {
  public:
-  FailingDriver(Runtime& runtime, const std::vector<StatusCode>& codes)
+  FailingDriver(Runtime& runtime, RpcMethod method, const std::vector<StatusCode>& codes)
       : transport_(RpcEnvironment::Of(runtime)), server_(transport_) {
-    server_.Register(ClusterMethod::kSettings, "settings", [this, &codes](const RpcContext&, ByteView) {
+    server_.Register(method, "scripted", [this, &codes](const RpcContext&, ByteView) {
       return RpcReply(Status(codes.at(answered_++), "scripted"));
     });
   }
@@ -38,10 +38,10 @@ class FailingDriver final : public Node {
 
 class DriverCaller final : public Node {
  public:
-  DriverCaller(Runtime& runtime, std::optional<StatusCode>& outcome)
+  DriverCaller(Runtime& runtime, RpcMethod method, std::optional<StatusCode>& outcome)
       : transport_(RpcEnvironment::Of(runtime)), rpc_(transport_), pd_(runtime, rpc_, {StoreId(1)}) {
-    caller_ = runtime.domain.Spawn("caller", [this, &runtime, &outcome] {
-      outcome = pd_.Ask(ClusterMethod::kSettings, "", Deadline::After(runtime.clock.Now(), seconds(5))).code();
+    caller_ = runtime.domain.Spawn("caller", [this, &runtime, method, &outcome] {
+      outcome = pd_.Ask(method, "", Deadline::After(runtime.clock.Now(), seconds(5))).code();
     });
   }
   void RequestStop() override {}
@@ -53,12 +53,12 @@ class DriverCaller final : public Node {
   Task caller_;
 };
 
-StatusCode OutcomeOfDriverAnswers(const std::vector<StatusCode>& codes) {
+StatusCode OutcomeOfDriverAnswers(const std::vector<StatusCode>& codes, RpcMethod method = ClusterMethod::kSettings) {
   std::optional<StatusCode> outcome;
   sim::World world({.choices = {.seed = 1}});
-  world.AddNode(NodeId(1), [&](Runtime& runtime) { return std::make_unique<FailingDriver>(runtime, codes); },
+  world.AddNode(NodeId(1), [&](Runtime& runtime) { return std::make_unique<FailingDriver>(runtime, method, codes); },
                 {.has_engine = false});
-  world.AddNode(NodeId(2), [&](Runtime& runtime) { return std::make_unique<DriverCaller>(runtime, outcome); },
+  world.AddNode(NodeId(2), [&](Runtime& runtime) { return std::make_unique<DriverCaller>(runtime, method, outcome); },
                 {.has_engine = false});
   world.BootAll();
   world.RunUntil([&] { return outcome.has_value(); }, seconds(10));
@@ -72,6 +72,17 @@ TEST_CASE("PdClient: a refusal of a later attempt does not deny the effect of an
   }
   // This answer tells the caller about the state, which includes the earlier attempt.
   CHECK(OutcomeOfDriverAnswers({StatusCode::kUnknownOutcome, StatusCode::kNotFound}) == StatusCode::kNotFound);
+}
+
+TEST_CASE("PdClient: a request that its own lost attempt contradicts has an unknown outcome") {
+  const std::vector<RpcMethod> methods = {PdAdminMethod::kCreateKeyspace, PdAdminMethod::kCancel,
+                                          PdMethod::kChangeRegion};
+  for (const RpcMethod method : methods) {
+    for (const StatusCode refusal : {StatusCode::kAlreadyExists, StatusCode::kNotFound, StatusCode::kConflict}) {
+      CHECK(OutcomeOfDriverAnswers({StatusCode::kUnknownOutcome, refusal}, method) == StatusCode::kUnknownOutcome);
+      CHECK(OutcomeOfDriverAnswers({StatusCode::kBusy, refusal}, method) == refusal);
+    }
+  }
 }
 
 }  // namespace

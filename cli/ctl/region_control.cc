@@ -198,8 +198,8 @@ Status MergeRegion(const PdSession& session) {
     const Result<uint64_t> id = session.Ask<uint64_t>(PdMethod::kChangeRegion, EncodePd(wish));
     if (asked && id.status().code() == StatusCode::kNotFound) break;
     const bool may_pass = id.status().code() == StatusCode::kBusy || id.status().code() == StatusCode::kConflict;
-    if (!id.ok() && !may_pass && !asked && !is_late()) return id.status();
-    asked |= id.ok();
+    asked |= id.ok() || id.code() == StatusCode::kUnknownOutcome;
+    if (!asked && !may_pass && !is_late()) return id.status();
     const Status step = id.ok() ? AwaitOperator(session, *id) : id.status();
     if (!step.ok() && !is_late()) obstacle = step;
     if (!step.ok() || *id == 0) scheduler.SleepFor(kLookAgain);

@@ -5,6 +5,7 @@
 
 #include "api/backup_rows.h"
 #include "api/pd_admin_api.h"
+#include "client/keyspace_client.h"
 #include "client/pd_client.h"
 #include "runtime/base/probe.h"
 
@@ -35,9 +36,7 @@ Result<std::set<uint32_t>> UnnamedKeyspaces(Repository& repository, const Manife
 
 Result<Keyspace> FindOrCreateKeyspace(Cluster& cluster, const std::string& name, uint32_t least_id) {
   if (cluster.pd() != nullptr && name != kDefaultKeyspaceName) {
-    const Bytes request = EncodePd(KeyspaceOverview{.name = name, .id = least_id});
-    const Status created = cluster.pd()->Ask(PdAdminMethod::kCreateKeyspace, request, cluster.Soon()).status();
-    if (created.code() != StatusCode::kAlreadyExists) ORRERY_RETURN_IF_ERROR(created);
+    ORRERY_RETURN_IF_ERROR(EnsureKeyspace(*cluster.pd(), {.name = name, .id = least_id}, cluster.Soon()));
   }
   ORRERY_ASSIGN_OR_RETURN(const auto names, cluster.Keyspaces());
   if (const std::optional<Keyspace> keyspace = NumberOfName(names, name)) return *keyspace;

@@ -8,6 +8,7 @@
 #include "api/pd_admin_api.h"
 #include "api/protocol/http/http_fetch.h"
 #include "client/access_client.h"
+#include "client/keyspace_client.h"
 #include "client/kv_client.h"
 #include "client/manual_transaction.h"
 #include "client/transaction.h"
@@ -142,9 +143,7 @@ Status AccessWorkload::Listen(Step& step) {
 }
 
 Status AccessWorkload::SwitchLease(Step& step) {
-  const Bytes other = EncodePd(KeyspaceOverview{.name = kTenantsOtherKeyspace});
-  const Status created = step.client.pd->Ask(PdAdminMethod::kCreateKeyspace, other, step.deadline).status();
-  if (created.code() != StatusCode::kAlreadyExists) ORRERY_RETURN_IF_ERROR(created);
+  ORRERY_RETURN_IF_ERROR(EnsureKeyspace(*step.client.pd, {.name = kTenantsOtherKeyspace}, step.deadline));
   const auto tenant = static_cast<uint32_t>(1 + step.draw.Below(options().clients - 1));
   Lease& lease = leases_[tenant];
   const bool grants = step.draw.Chance(0.3);

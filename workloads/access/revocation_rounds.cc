@@ -69,9 +69,7 @@ accesspb::Role MakeStreamRole(const char* name, bool administers) {
 }
 
 Result<KeyspaceOverview> EnsureStreamedKeyspace(PdClient& pd, Deadline deadline) {
-  const Bytes request = EncodePd(KeyspaceOverview{.name = kStreamedKeyspace});
-  const Status created = pd.Ask(PdAdminMethod::kCreateKeyspace, request, deadline).status();
-  if (created.code() != StatusCode::kAlreadyExists) ORRERY_RETURN_IF_ERROR(created);
+  ORRERY_RETURN_IF_ERROR(EnsureKeyspace(pd, {.name = kStreamedKeyspace}, deadline));
   return FindKeyspace(pd, kStreamedKeyspace, deadline);
 }
 

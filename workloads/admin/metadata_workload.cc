@@ -107,7 +107,11 @@ Status MetadataWorkload::CreateKeyspace(Step& step) {
   unrequested_.erase(name);
   const Result<KeyspaceList> list = step.client.pd->Call<KeyspaceList>(
       PdAdminMethod::kCreateKeyspace, EncodePd(KeyspaceOverview{.name = name}), step.deadline);
-  ORRERY_RETURN_IF_ERROR(list.code() == StatusCode::kAlreadyExists ? Status::Ok() : list.status());
+  // After a lost answer, nobody can tell the client whose request has created the keyspace.
+  const bool exists =
+      list.code() == StatusCode::kAlreadyExists ||
+      (list.code() == StatusCode::kUnknownOutcome && FindKeyspace(*step.client.pd, name, step.deadline).ok());
+  ORRERY_RETURN_IF_ERROR(exists ? Status::Ok() : list.status());
   const bool is_new = required.emplace(name, 0).second;
   if (!list.ok()) {
     ORRERY_ASSIGN_OR_RETURN(const auto all,
@@ -124,9 +128,7 @@ Status MetadataWorkload::FillAndDeleteKeyspace(Step& step) {
   WorkloadClient& client = step.client;
   const std::string name = std::string(kScratchPrefix) + std::to_string(client.index) + InstanceSuffix();
   const std::set<uint32_t> deleted = deleted_;
-  const Status created =
-      client.pd->Ask(PdAdminMethod::kCreateKeyspace, EncodePd(KeyspaceOverview{.name = name}), step.deadline).status();
-  if (created.code() != StatusCode::kAlreadyExists) ORRERY_RETURN_IF_ERROR(created);
+  ORRERY_RETURN_IF_ERROR(EnsureKeyspace(*client.pd, {.name = name}, step.deadline));
   const Result<KeyspaceOverview> keyspace = FindKeyspace(*client.pd, name, step.deadline);
   if (keyspace.code() == StatusCode::kNotFound && deleting_.contains(client.index)) {
     return client.Explain(RefusalCause::kGone, keyspace.status());  // An earlier deletion has come late.
