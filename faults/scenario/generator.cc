@@ -69,6 +69,10 @@ constexpr Duration kDenseFaultMax = milliseconds(1500);
 /// At the usual pace, a fault that hits the whole cluster strikes again before the stores serve. Most runs slow it.
 constexpr double kClusterRecoversShare = 0.75;
 
+/// The share of the runs whose faults all wait for merges. They begin with a few splits instead of a past.
+constexpr double kMergesFirstShare = 0.15;
+constexpr uint32_t kOpeningSplits = 5;
+
 constexpr double kLongFaultShare = 0.15;
 constexpr Duration kLongFaultBeyondTimeout = seconds(3);
 
@@ -242,6 +246,24 @@ FaultPlan DrawVolley(Duration start, Duration span, const Random& random) {
           .times = CountIn(kVolleyTimes, random.Split("times"))};
 }
 
+/// A merge begins only while both regions have all their replicas, which is seldom so amid frequent faults. Here the
+/// cluster is left alone until a merge is under way, and then all of `faults` strike.
+std::vector<FaultPlan> WaitForMerges(std::vector<FaultPlan> faults, const Random& random) {
+  for (size_t i = 0; i < faults.size(); ++i) {
+    FaultPlan& plan = faults[i];
+    plan.moment = Moment::kMerge;
+    plan.every = std::min(plan.every, kAimedEvery);
+    plan.delay = {Duration(0), kAimedDelaysMax.at(random.Split(i).Below(kAimedDelaysMax.size()))};
+    if (LimitsOf(plan.kind).aims) plan.aim = Aim::kThere;
+  }
+  faults.push_back({.kind = FaultKind::kSplitRegion, .every = kPastStep / 4, .times = kOpeningSplits});
+  faults.push_back({.kind = FaultKind::kSplitRegion, .every = kAimedEvery});
+  faults.push_back({.kind = FaultKind::kHalveRegion, .every = kAimedEvery});
+  faults.push_back({.kind = FaultKind::kMergeRegion, .every = kPastStep / 2});
+  faults.push_back({.kind = FaultKind::kCompactRegion, .every = kPastStep});
+  return faults;
+}
+
 void AddLongFault(const Scenario& pool, Duration start, const Random& random, Scenario& run) {
   std::vector<FaultPlan> lasting = pool.faults;
   std::erase_if(lasting, [](const FaultPlan& plan) { return !LimitsOf(plan.kind).lasts || plan.moment; });
@@ -272,10 +294,15 @@ Scenario Generate(const Scenario& pool, uint64_t seed) {
   AddWorkloads(pool, CountIn(generation.workloads, random.Split("workload count")), generation.workloads.second,
                random.Split("workloads"), run);
   run.faults.clear();
+  const uint32_t faults = CountIn(generation.faults, random.Split("fault count"));
+  if (random.Split("merges first").Chance(kMergesFirstShare)) {
+    run.faults = WaitForMerges(DrawDenseFaults(pool, faults, random.Split("faults")), random.Split("delays"));
+    DrawPatience(random.Split("patience"), run.workloads);
+    return run;
+  }
   const Duration start =
       AddPast(CountIn(generation.past, random.Split("past count")), random.Split("past"), run.faults);
   run.safety += start;
-  const uint32_t faults = CountIn(generation.faults, random.Split("fault count"));
   std::vector<FaultPlan> present = DrawDenseFaults(pool, faults, random.Split("faults"));
   if (faults > 0) AddNuisances(random.Split("nuisances"), present);
   const std::vector<FaultPlan> churn = DrawChurn(present, random.Split("churn"));

@@ -102,6 +102,7 @@ TEST_CASE("Generator: most clients are patient, few runs have few clients, and s
   std::map<bool, int> by_patience;
   int with_few_clients = 0;
   int with_volley = 0;
+  const auto is_volley = [](const FaultPlan& fault) { return fault.times > 1 && fault.every <= milliseconds(10); };
   for (uint64_t seed = 1; seed <= 1000; ++seed) {
     const Scenario run = Generate(pool, seed);
     uint32_t clients = 0;
@@ -110,7 +111,7 @@ TEST_CASE("Generator: most clients are patient, few runs have few clients, and s
       ++by_patience[workload.options.operation_timeout > run.safety + seconds(10)];
     }
     with_few_clients += clients <= 3 ? 1 : 0;
-    with_volley += std::ranges::any_of(run.faults, [](const FaultPlan& fault) { return fault.times > 1; }) ? 1 : 0;
+    with_volley += std::ranges::any_of(run.faults, is_volley) ? 1 : 0;
   }
   CHECK((by_patience[true] > by_patience[false] && by_patience[false] > 700));
   CHECK((with_few_clients > 10 && with_few_clients < 100));
