@@ -1,4 +1,4 @@
-"""Kills and power losses within the offline commands that run only on real disks. The simulator does the same to `orrery recover`.
+"""Kills and power losses within the offline commands that run only on real disks. The simulator covers `orrery recover`.
 
 Each test judges a sample of the crashes. ORRERY_CRASH_SEED draws another sample, and ORRERY_CRASH_FACTOR multiplies its size.
 """
@@ -100,7 +100,8 @@ class Migration(CrashCase):
         check_migrated()
         # Most operations build engines in the scratch folder. Those from the first mark on decide and switch.
         first_mark = next(i for i, image in enumerate(recording.images) if "PREPARED" in image.step)
-        self.judge(recording, sample(recording.images[:first_mark], 2) + sample(recording.images[first_mark:], 8), check_interrupted)
+        images = sample(recording.images[:first_mark], 2) + sample(recording.images[first_mark:], 8)
+        self.judge(recording, images, check_interrupted)
 
 
 class Inspection(CrashCase):
