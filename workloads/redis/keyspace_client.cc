@@ -118,7 +118,12 @@ Status KeyspaceClient::Step(const Context& context, Random random, bool may_flus
     return SendTransaction(context, grammar.DrawFlush(database_), Wrapper::kMulti, random).status();
   }
   if (percent < 14) return Iterate(context, grammar, random);
-  if (percent < 34) return WatchAndTransact(context, grammar, random);
+  if (percent < 34) {
+    const Status status = WatchAndTransact(context, grammar, random);
+    // Other operations share the connection, and a watch that was left on it would abort their transactions.
+    if (watch_ && !context.link.broken && !Prepare(context, user_).ok()) context.link.broken = true;
+    return status;
+  }
   using enum Wrapper;
   constexpr Wrapper kWrappers[] = {kNone,   kNone,  kPipeline, kPipeline, kScript,
                                    kScript, kMulti, kMulti,    kMulti,    kScriptInMulti};
