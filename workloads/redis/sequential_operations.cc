@@ -46,6 +46,11 @@ uint64_t MicrosecondsIn(const RedisAnswer& time) {
                                RoundValueOf(time.parts[1]).value_or(0));
 }
 
+/// After two failed calls, a store runs commands itself for a while instead of sending them to their leader.
+bool MayAvoidLeader(const ClusterObserver& cluster) {
+  return cluster.Injections("error.rpc.") + cluster.Injections("timeout.redis.") > 0;
+}
+
 /// One run of the operation.
 class SequentialRound {
  public:
@@ -210,7 +215,8 @@ Status SequentialOperations::Run(const CommandOperations::Access& access, const 
   SequentialRound round(access, prefix_, name);
   Status status = round.Play(random);
   const Duration took = runtime.clock.Now() - began;
-  const bool exact = cluster != nullptr && cluster->Elections() == elections && cluster->LongestCalm(took) >= took;
+  const bool exact = cluster != nullptr && cluster->Elections() == elections && cluster->LongestCalm(took) >= took &&
+                     !MayAvoidLeader(*cluster);
   if (status.ok()) ORRERY_PROBE(runtime.probes, "redis.sequential.judged");
   if (status.ok() && exact) ORRERY_PROBE(runtime.probes, "redis.sequential.judged_exactly");
   if (violation_.empty()) violation_ = JudgeSequential(round.Steps(cluster), exact);
