@@ -13,7 +13,9 @@ RoutingClient::Answer RoutingClient::Send(uint64_t store, const std::string& por
   const int32_t call = connection.client.Open(path, all);
   for (const Bytes& request : requests) connection.client.Send(call, request);
   connection.client.HalfClose(call);
-  if (!connection.Await(call, answers)) {
+  // Await gives up after 20 s, but a feed that a lock holds back says so only after 30 s.
+  const bool waits_twice = path == "/watchpb.Feed/Watch";
+  if (!connection.Await(call, answers) && !(waits_twice && connection.Await(call, answers))) {
     connections_.erase(address);
     return {};
   }
