@@ -62,8 +62,6 @@ def failure_of(code: int, report: Mapping[str, object], output: str, peak_bytes:
     """Run.failure and Run.decided. `code` is negative for a signal."""
     if code == 0 and report:
         return "", True
-    if code == USAGE_EXIT and not report:
-        raise Failure(f"the simulator cannot be run: {output.strip()[-500:]}")
     if code == -signal.SIGXCPU:
         return "runaway/cpu", True
     if "bad_alloc" in output or peak_bytes > 0.95 * RESIDENT_BYTES_MAX:  # The kernel's two counts differ a little.
@@ -110,6 +108,9 @@ def runner_of(program: pathlib.Path, mutants: int, arguments_of: Callable[[str, 
             stop(process)
             counts = array.array("Q", file.read())
         report = report_of(output)
+        # The same command ran in the clean pass, so only there can this exit code mean a wrong use.
+        if mutant is None and process.returncode == USAGE_EXIT and not report:
+            raise Failure(f"the simulator cannot be run: {output.strip()[-500:]}")
         spent = max(usage.ru_utime + usage.ru_stime, float(str(report.get("cpu_seconds", 0))))
         reached, differed = (frozenset(number for number in range(mutants) if counts[2 * number + which]) for which in (0, 1))
         failure, decided = failure_of(process.returncode, report, output, 1024 * usage.ru_maxrss)

@@ -93,11 +93,11 @@ class CleanPass(unittest.TestCase):
 class Processes(unittest.TestCase):
     """With a Python program in place of the simulator."""
 
-    def run_program(self, body, cpu_seconds=60):
+    def run_program(self, body, cpu_seconds=60, mutant=1):
         program = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "orrery-sim"
         program.write_text(f"#!{sys.executable}\nimport mmap, os, struct, sys\n{body}\n")
         program.chmod(0o755)
-        return mutant_trial.runner_of(program, 2)("a", 1, 1, cpu_seconds)
+        return mutant_trial.runner_of(program, 2)("a", 1, mutant, cpu_seconds)
 
     def test_counters_and_the_report_are_read(self):
         run = self.run_program("open(os.environ['ORRERY_MUTANT_COUNTS'], 'r+b').write(struct.pack('4Q', 5, 0, 5, 2))\n"
@@ -119,7 +119,11 @@ class Processes(unittest.TestCase):
     def test_a_kill_decides_nothing_and_a_usage_error_ends_the_trial(self):
         self.assertFalse(self.run_program("os.kill(os.getpid(), 9)").decided)
         with self.assertRaisesRegex(Failure, "cannot be run: no such scenario"):
-            self.run_program("sys.exit('no such scenario')")
+            self.run_program("sys.exit('no such scenario')", mutant=None)
+
+    def test_a_mutant_that_exits_like_a_usage_error_is_caught(self):
+        run = self.run_program("sys.exit(1)")
+        self.assertEqual((run.failure, run.decided), ("no-report/usage", True))
 
 
 class Choice(unittest.TestCase):
