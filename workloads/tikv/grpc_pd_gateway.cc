@@ -16,6 +16,8 @@ namespace orrery {
 namespace {
 
 constexpr Duration kPdAttemptTimeout = seconds(1);
+/// The health page waits a second for a member that is silent.
+constexpr Duration kHealthAttemptTimeout = milliseconds(1500);
 constexpr Duration kPdRetryPause = milliseconds(50);
 constexpr size_t kPdAnswerBytesMax = size_t{8} << 20;
 constexpr double kGzipShare = 0.2;
@@ -108,6 +110,9 @@ Result<PdGateway::Reply> GrpcPdGateway::Call(const std::string& path, const Byte
 
 Result<PdGateway::Reply> GrpcPdGateway::Get(const std::string& target, Deadline deadline) {
   const auto attempt = [&](const Member& member, Deadline limit) -> Result<Bytes> {
+    if (target.ends_with("/health")) {
+      limit = deadline.Earlier(Deadline::After(runtime_.clock.Now(), kHealthAttemptTimeout));
+    }
     ORRERY_ASSIGN_OR_RETURN(HttpResponse page, FetchPage(runtime_, member.address, target, kPdAnswerBytesMax, limit));
     if (page.status == 200) return std::move(page.body);
     return Status(page.status == 503 ? StatusCode::kUnavailable : StatusCode::kCorruption,
