@@ -71,7 +71,7 @@ GrpcPdGateway::GrpcPdGateway(Runtime& runtime, const std::map<StoreId, std::stri
                         .line = std::make_unique<GrpcLine>(runtime, address),
                         .store_line = std::make_unique<GrpcLine>(runtime, stores.at(store))});
   }
-}
+}  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): members_ owns both lines.
 
 Result<PdGateway::Reply> GrpcPdGateway::TryMembers(size_t& position, const Attempt& attempt, Deadline deadline) {
   while (true) {
