@@ -13,6 +13,7 @@ class MetricsText;
 struct ProcessUsage {
   Duration cpu{};  ///< Of all threads, since the start.
   uint64_t resident_bytes = 0;
+  Duration kernel_cpu{};  ///< The part of `cpu` that was spent in the kernel.
 };
 
 /// The end of a node by its own decision: a write error, corruption, a finished shutdown.
