@@ -71,7 +71,9 @@ void RedisConnection::AdmitInput(size_t bytes) {
       runtime_.scheduler.SleepFor(kReplyRoomPoll);
     }
   }
-  const size_t admitted = bytes > kSmallInputBytes ? std::max(bytes, kAdmittedBytesMin) : 0;
+  // The payload of one RESTORE must not make all others queue.
+  const size_t counted = std::max(std::min(bytes, options_.limits.command_bytes_max), kAdmittedBytesMin);
+  const size_t admitted = bytes > kSmallInputBytes ? counted : 0;
   load_.admitted_bytes += admitted - std::exchange(admitted_bytes_, admitted);
 }
 
@@ -288,6 +290,21 @@ void RedisConnection::Serve() {
   telling_.Reset();
   session_.Close();
   ahead_.Clear();
+  if (has_refused_input_) DiscardInput();
+}
+
+/// Closing with unread input would reset the connection: the client's write would fail before it reads the error.
+void RedisConnection::DiscardInput() {
+  reader_ = RespReader(options_.limits);
+  Charge();
+  AdmitInput(0);
+  if (std::exchange(ending_, true)) return;
+  reading_ = true;
+  const Deadline end = Deadline::After(runtime_.clock.Now(), options_.patience);
+  while (!end.PassedAt(runtime_.clock.Now()) &&
+         !Receive(Deadline::After(runtime_.clock.Now(), options_.overflow_timeout)).empty()) {
+    YieldAfterWork(WorkOfBytes(kBusyReadBytes));
+  }
 }
 
 void RedisConnection::RefuseRestOfPipeline() {
@@ -296,12 +313,7 @@ void RedisConnection::RefuseRestOfPipeline() {
   reply_.Error(
       "ERR pipeline too long: too much was sent without reading replies; this command and all after it were not "
       "executed");
-  if (!SendPart() || !stream_.FinishWriting().ok()) return;
-  // Closing with unread input would reset the connection, and the client would lose replies.
-  const Deadline deadline = Deadline::After(runtime_.clock.Now(), options_.overflow_timeout);
-  while (!deadline.PassedAt(runtime_.clock.Now()) && !Receive(deadline).empty()) {
-    YieldAfterWork(WorkOfBytes(kBusyReadBytes));
-  }
+  has_refused_input_ = SendPart() && stream_.FinishWriting().ok();
 }
 
 void RedisConnection::AnswerCommands() {
@@ -319,7 +331,8 @@ void RedisConnection::AnswerCommands() {
       ORRERY_PROBE(runtime_.probes, "redis.malformed");
       ORRERY_LOG(runtime_.log, LogLevel::kWarn, "redis", "{}: {}", stream_.PeerName(), malformed.message());
       const char* const kind = malformed.code() == StatusCode::kBusy ? "OOM The command had no effect: " : "ERR ";
-      if (malformed.code() != StatusCode::kClosed) reply_.Error(kind + std::string(malformed.message()));
+      has_refused_input_ = malformed.code() != StatusCode::kClosed;
+      if (has_refused_input_) reply_.Error(kind + std::string(malformed.message()));
       break;
     }
     if ((none || reply_.size() >= kFlushBytes) && !Flush()) return;

@@ -165,6 +165,8 @@ class RedisConnection final : private RedisClient {
   bool ReadAhead();
   void ReadWhileWriteStalls();
   void RefuseRestOfPipeline();
+  /// Until the client hangs up or sends nothing for `overflow_timeout`, and for at most `patience`.
+  void DiscardInput();
 
   Runtime& runtime_;
   const RedisConnectionOptions& options_;
@@ -182,6 +184,7 @@ class RedisConnection final : private RedisClient {
   size_t read_bytes_ = 0;  ///< At the next time; 0: it is not known to send much.
   Instant received_at_;    ///< Of the last input that was not read ahead.
   bool has_received_ = false;
+  bool has_refused_input_ = false;  ///< The last reply is an error about input that may still be arriving.
   bool gone_ = false;
   bool ending_ = false;
   bool reading_ = false;          ///< It waits for the client.

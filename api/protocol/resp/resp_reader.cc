@@ -1,6 +1,8 @@
 #include "api/protocol/resp/resp_reader.h"
 #include "runtime/fiber/long_work.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <charconv>
 #include <utility>
@@ -10,8 +12,8 @@ namespace {
 
 /// Behind every length and every string.
 constexpr ByteView kLineEnd = "\r\n";
-constexpr int64_t kUnauthenticatedWordsMax = 10;
-constexpr int64_t kUnauthenticatedWordBytesMax = 16 << 10;
+constexpr size_t kUnauthenticatedWordsMax = 10;
+constexpr size_t kUnauthenticatedWordBytesMax = size_t{16} << 10;
 /// Once so much has arrived, room is reserved for all that was announced: regrowing would copy megabytes at once.
 constexpr size_t kWordsBeforeReserve = 16384;
 constexpr size_t kBytesBeforeReserve = size_t{512} << 10;
@@ -22,13 +24,25 @@ bool IsHttpRequestLine(const RespCommand& words) {
          (words[1].starts_with('/') || words[1] == "*" || words[1].find("://") != Bytes::npos);
 }
 
+/// Whether `word` begins with `start`, which is in lowercase, in any case.
+bool BeginsWithWord(ByteView word, ByteView start) {
+  const auto lower = [](char byte) { return byte >= 'A' && byte <= 'Z' ? static_cast<char>(byte - 'A' + 'a') : byte; };
+  return std::ranges::equal(word.substr(0, start.size()), start, {}, lower);
+}
+
+bool IsWholeWord(ByteView word, ByteView lowercase) {
+  return word.size() == lowercase.size() && BeginsWithWord(word, lowercase);
+}
+
 /// "POST" or a Host header, in any case.
 bool IsHttpWord(ByteView word) {
-  Bytes start(word.substr(0, 5));
-  for (char& byte : start) {
-    if (byte >= 'A' && byte <= 'Z') byte = static_cast<char>(byte - 'A' + 'a');
-  }
-  return start == "post" || start == "host:";
+  return IsWholeWord(word, "post") || BeginsWithWord(word, "host:");
+}
+
+/// Whether the word that follows `words` is the payload of RESTORE or FUNCTION RESTORE.
+bool PrecedesPayload(const RespCommand& words) {
+  if (words.size() == 3) return IsWholeWord(words[0], "restore");
+  return words.size() == 2 && IsWholeWord(words[0], "function") && IsWholeWord(words[1], "restore");
 }
 
 Status HttpRefused() {
@@ -37,6 +51,11 @@ Status HttpRefused() {
 
 Status ProtocolError(std::string words) {
   return Status(StatusCode::kInvalidArgument, "Protocol error: " + std::move(words));
+}
+
+/// Redis' `words`, followed by the limit.
+Status LimitExceeded(ByteView words, ByteView subject, size_t limit, ByteView unit) {
+  return ProtocolError(fmt::format("{}: {} may have at most {} {}", words, subject, limit, unit));
 }
 
 std::optional<int64_t> ParseLength(ByteView text) {
@@ -130,7 +149,8 @@ Result<std::optional<ByteView>> RespReader::TakeLine(const char* complaint) {
   const ByteView rest = ByteView(buffer_).substr(position_);
   const size_t end = rest.substr(0, limits_.line_bytes_max).find('\n');
   if (end == ByteView::npos) {
-    if (rest.size() >= limits_.line_bytes_max) return ProtocolError(complaint);
+    if (rest.size() >= limits_.line_bytes_max)
+      return LimitExceeded(complaint, "a line", limits_.line_bytes_max, "bytes");
     return std::optional<ByteView>();
   }
   position_ += end + 1;
@@ -148,8 +168,14 @@ Result<bool> RespReader::Begin(ByteView line) {
     return !command_.empty();
   }
   const std::optional<int64_t> count = ParseLength(line.substr(1));
-  if (!count || *count > static_cast<int64_t>(limits_.arguments_max)) return ProtocolError("invalid multibulk length");
-  if (!authenticated_ && *count > kUnauthenticatedWordsMax) return ProtocolError("unauthenticated multibulk length");
+  if (!count) return ProtocolError("invalid multibulk length");
+  if (std::cmp_greater(*count, limits_.arguments_max)) {
+    return LimitExceeded("invalid multibulk length", "a command", limits_.arguments_max, "words");
+  }
+  if (!authenticated_ && std::cmp_greater(*count, kUnauthenticatedWordsMax)) {
+    return LimitExceeded("unauthenticated multibulk length", "a command before AUTH", kUnauthenticatedWordsMax,
+                         "words");
+  }
   arguments_left_ = static_cast<uint64_t>(std::max<int64_t>(*count, 0));
   return false;
 }
@@ -159,13 +185,22 @@ Status RespReader::BeginArgument(ByteView line) {
     return ProtocolError("expected '$', got '" + (line.empty() ? " " : Printable(line.substr(0, 1))) + "'");
   }
   const std::optional<int64_t> size = ParseLength(line.substr(1));
-  if (!size || *size < 0 || *size > static_cast<int64_t>(limits_.argument_bytes_max)) {
-    return ProtocolError("invalid bulk length");
+  if (!size || *size < 0) return ProtocolError("invalid bulk length");
+  const auto bytes = static_cast<size_t>(*size);
+  const bool is_payload = PrecedesPayload(command_);
+  if (const size_t limit = is_payload ? limits_.payload_bytes_max : limits_.argument_bytes_max; bytes > limit) {
+    return LimitExceeded("invalid bulk length", is_payload ? "a payload" : "an argument", limit, "bytes");
   }
-  if (!authenticated_ && *size > kUnauthenticatedWordBytesMax) return ProtocolError("unauthenticated bulk length");
-  command_bytes_ += static_cast<size_t>(*size) + sizeof(Bytes);
-  if (command_bytes_ > limits_.command_bytes_max) return ProtocolError("the command is too large");
-  argument_left_ = static_cast<size_t>(*size);
+  if (!authenticated_ && bytes > kUnauthenticatedWordBytesMax) {
+    return LimitExceeded("unauthenticated bulk length", "an argument before AUTH", kUnauthenticatedWordBytesMax,
+                         "bytes");
+  }
+  command_bytes_ += sizeof(Bytes);
+  (is_payload ? payload_bytes_ : command_bytes_) += bytes;
+  if (command_bytes_ > limits_.command_bytes_max) {
+    return LimitExceeded("the command is too large", "it", limits_.command_bytes_max, "bytes");
+  }
+  argument_left_ = bytes;
   constexpr uint64_t kUsualWordsMax = 16;
   if (command_.empty()) command_.reserve(std::min(arguments_left_, kUsualWordsMax));
   if (command_.size() == kWordsBeforeReserve) command_.reserve(command_.size() + arguments_left_);
@@ -230,6 +265,7 @@ Result<std::optional<RespCommand>> RespReader::Next() {
     first_command_ = false;
     Compact();
     command_bytes_ = 0;
+    payload_bytes_ = 0;
     return std::optional(std::exchange(command_, {}));
   }
   Compact();

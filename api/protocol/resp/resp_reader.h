@@ -20,6 +20,9 @@ struct RespLimits {
   size_t arguments_max = size_t{1} << 20;        ///< The name included.
   size_t argument_bytes_max = size_t{16} << 20;  ///< Of one.
   size_t command_bytes_max = size_t{64} << 20;   ///< Of all together, each with what it costs to hold it.
+  /// Of the payload of RESTORE or FUNCTION RESTORE, to which the two limits above do not apply. It is more than any
+  /// reply, so whatever DUMP has returned fits.
+  size_t payload_bytes_max = size_t{521} << 20;
 };
 
 /// Reads what clients of Redis send (RESP, https://redis.io/docs/reference/protocol-spec/): arrays of strings, or lines
@@ -38,7 +41,7 @@ class RespReader {
   /// In the middle of a command.
   bool begun() const { return arguments_left_ > 0 || position_ < buffer_.size(); }
   /// Bytes it keeps: at most what its limits allow, and what was fed since the last Next().
-  size_t held() const { return command_bytes_ + buffer_.size(); }
+  size_t held() const { return command_bytes_ + payload_bytes_ + buffer_.size(); }
 
  private:
   /// The next line without its end; nothing: it is not whole. Points into the buffer.
@@ -56,6 +59,7 @@ class RespReader {
   size_t position_ = 0;  ///< In the buffer: what is before was read.
   RespCommand command_;
   size_t command_bytes_ = 0;
+  size_t payload_bytes_ = 0;  ///< Not counted in command_bytes_.
   uint64_t arguments_left_ = 0;
   std::optional<size_t> argument_left_;  ///< Bytes of the argument that is being read.
 };

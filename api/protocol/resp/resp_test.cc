@@ -42,15 +42,34 @@ TEST_CASE("RESP: what is not whole yet waits, and costs no more than was sent") 
 
 TEST_CASE("RESP: nonsense is refused in Redis' words") {
   CHECK(Read("*x\r\n") == "Protocol error: invalid multibulk length");
-  CHECK(Read("*1048577\r\n") == "Protocol error: invalid multibulk length");
   CHECK(Read("*1\r\nPING\r\n") == "Protocol error: expected '$', got 'P'");
   CHECK(Read("*1\r\n$-1\r\n") == "Protocol error: invalid bulk length");
-  CHECK(Read("*1\r\n$536870912\r\n") == "Protocol error: invalid bulk length");
   CHECK(Read("GET \"a\r\n") == "Protocol error: unbalanced quotes in request");
   CHECK(Read("GET \"a\"b\r\n") == "Protocol error: unbalanced quotes in request");
-  CHECK(Read(std::string(70'000, 'x')) == "Protocol error: too big inline request");
   CHECK(Read("*1\r\n$1\r\nPING\r\n") == "Protocol error: expected CRLF after a bulk string");
-  CHECK(Read("*9\r\n$5\r\n12345\r\n$6\r\n", {.command_bytes_max = 70}) == "Protocol error: the command is too large");
+}
+
+TEST_CASE("RESP: an error about a limit names it") {
+  CHECK(Read("*1048577\r\n") == "Protocol error: invalid multibulk length: a command may have at most 1048576 words");
+  CHECK(Read("*1\r\n$536870912\r\n") ==
+        "Protocol error: invalid bulk length: an argument may have at most 16777216 bytes");
+  CHECK(Read(std::string(70'000, 'x')) ==
+        "Protocol error: too big inline request: a line may have at most 65536 bytes");
+  CHECK(Read("*9\r\n$5\r\n12345\r\n$6\r\n", {.command_bytes_max = 70}) ==
+        "Protocol error: the command is too large: it may have at most 70 bytes");
+}
+
+TEST_CASE("RESP: only the payload of RESTORE may exceed the limits of a command") {
+  constexpr RespLimits kLimits{.argument_bytes_max = 10, .command_bytes_max = 200, .payload_bytes_max = 300};
+  const std::string payload(300, 'x');
+  const std::string restore = "*4\r\n$7\r\nReStore\r\n$1\r\nk\r\n$1\r\n0\r\n";
+  const std::string rest = "$300\r\n" + payload + "\r\n";
+  const std::string read = "[ReStore][k][0][" + payload + "];";
+  CHECK(Read(restore + rest + restore + rest, kLimits) == read + read);
+  CHECK(Read("*3\r\n$8\r\nFUNCTION\r\n$7\r\nRESTORE\r\n" + rest, kLimits) == "[FUNCTION][RESTORE][" + payload + "];");
+  CHECK(Read(restore + "$301\r\n", kLimits).ends_with("a payload may have at most 300 bytes"));
+  CHECK(Read("*4\r\n$7\r\nRESTORE\r\n$11\r\n", kLimits).ends_with("an argument may have at most 10 bytes"));
+  CHECK(Read("*4\r\n$5\r\nSETEX\r\n$1\r\nk\r\n$1\r\n1\r\n$11\r\n", kLimits).ends_with("at most 10 bytes"));
 }
 
 TEST_CASE("RESP: an answer takes the nearest type that the client's version has") {

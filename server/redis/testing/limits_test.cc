@@ -115,9 +115,11 @@ TEST_CASE("Redis limits: SORT refuses a result that would not fit in memory") {
 TEST_CASE("Redis limits: commands are small until AUTH has succeeded") {
   const auto story = [](const RedisRig& rig) {
     const Bytes large(16385, 'x');
-    CHECK(rig.Ask({"ECHO", large}).text == "ERR Protocol error: unauthenticated bulk length");
+    CHECK(rig.Ask({"ECHO", large}).text ==
+          "ERR Protocol error: unauthenticated bulk length: an argument before AUTH may have at most 16384 bytes");
     CHECK(rig.Ask({"ECHO", large.substr(1)}).text.starts_with("NOAUTH"));
-    CHECK(rig.Ask(WithNumbers({"MGET"}, 10)).text == "ERR Protocol error: unauthenticated multibulk length");
+    CHECK(rig.Ask(WithNumbers({"MGET"}, 10)).text ==
+          "ERR Protocol error: unauthenticated multibulk length: a command before AUTH may have at most 10 words");
     RedisVisit visit = rig.Connect();
     CHECK(visit.Send({{"AUTH", "secret"}, {"ECHO", large}}, rig.After()).ok());
     CHECK(visit.TakeAnswer(rig.After()).value().Is("OK"));

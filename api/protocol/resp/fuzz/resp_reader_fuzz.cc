@@ -13,8 +13,11 @@ namespace {
 
 using namespace orrery;
 
-constexpr RespLimits kLimits{
-    .line_bytes_max = 100, .arguments_max = 20, .argument_bytes_max = 300, .command_bytes_max = 1000};
+constexpr RespLimits kLimits{.line_bytes_max = 100,
+                             .arguments_max = 20,
+                             .argument_bytes_max = 300,
+                             .command_bytes_max = 1000,
+                             .payload_bytes_max = 300};
 
 std::string CommandsIn(ByteView bytes, size_t piece) {
   RespReader reader(kLimits);
@@ -31,7 +34,8 @@ std::string CommandsIn(ByteView bytes, size_t piece) {
       for (const Bytes& word : **command) found += std::to_string(word.size()) + ":" + word + " ";
       found += "\n";
     }
-    ORRERY_ASSERT(reader.held() <= kLimits.command_bytes_max + kLimits.line_bytes_max + now);
+    ORRERY_ASSERT(reader.held() <=
+                  kLimits.command_bytes_max + kLimits.payload_bytes_max + kLimits.line_bytes_max + now);
   }
   return found;
 }
