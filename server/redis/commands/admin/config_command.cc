@@ -110,6 +110,7 @@ Status RunRedisConfig(RedisCall& call) {
     ORRERY_RETURN_IF_ERROR(SetSettings(call));
   } else if (IsWord(call[1], "RESETSTAT") && call.size() == 2) {
     monitor->at_reset = {.counts = call.shared.counts, .sweeps = *call.shared.sweeps, .requests = monitor->requests};
+    monitor->errors = {};
   } else {
     return UnsupportedConfig();
   }

@@ -28,7 +28,8 @@ std::string ServerSection(RedisCall& call) {
 
 std::string ClientsSection(RedisCall& call) {
   const RedisCounts& counts = call.shared.counts;
-  return fmt::format("connected_clients:{}\r\nblocked_clients:{}\r\n", counts.connected, counts.blocked);
+  return fmt::format("connected_clients:{}\r\nblocked_clients:{}\r\ntracking_clients:{}\r\n", counts.connected,
+                     counts.blocked, call.shared.tracking.clients());
 }
 
 /// Leaves out what the host does not measure.
@@ -81,6 +82,7 @@ std::string StatsSection(RedisCall& call) {
       {"pubsub_channels", channels.names(RedisTopic::kChannel).size()},
       {"pubsub_patterns", channels.names(RedisTopic::kPattern).size()},
       {"pubsubshard_channels", channels.names(RedisTopic::kShardChannel).size()},
+      {"total_error_replies", call.shared.monitor->errors.total},
       {"sweep_removed_rows", sweeps.removed_rows - base.sweeps.removed_rows},
       {"sweep_foreign_rows", sweeps.foreign_rows - base.sweeps.foreign_rows},
       {"sweep_failures", sweeps.failures - base.sweeps.failures}};
@@ -95,11 +97,28 @@ std::string CommandsSection(RedisCall& call) {
     const RequestStats::Method& base = call.shared.monitor->at_reset.requests.Of(name);
     const uint64_t calls = method.micros.count() - base.micros.count();
     const uint64_t micros = method.micros.sum() - base.micros.sum();
-    if (calls == 0) continue;
-    lines += fmt::format("cmdstat_{}:calls={},usec={},usec_per_call={:.2f},failed_calls={}\r\n", name, calls, micros,
-                         static_cast<double>(micros) / static_cast<double>(calls), method.errors - base.errors);
+    const uint64_t rejected = call.shared.monitor->errors.rejected_calls[name];
+    if (calls + rejected == 0) continue;
+    lines += fmt::format("cmdstat_{}:calls={},usec={},usec_per_call={:.2f},rejected_calls={},failed_calls={}\r\n", name,
+                         calls, micros, static_cast<double>(micros) / std::max(static_cast<double>(calls), 1.0),
+                         rejected, method.errors - base.errors);
   }
   return lines;
+}
+
+std::string ErrorsSection(RedisCall& call) {
+  std::string lines;
+  for (const auto& [kind, count] : call.shared.monitor->errors.by_kind) {
+    lines += fmt::format("errorstat_{}:count={}\r\n", kind, count);
+  }
+  return lines;
+}
+
+std::string CpuSection(RedisCall& call) {
+  const ProcessUsage usage = call.shared.monitor->runtime.process.Usage();
+  const auto in_seconds = [](Duration time) { return static_cast<double>(time / microseconds(1)) / 1e6; };
+  return fmt::format("used_cpu_sys:{:.6f}\r\nused_cpu_user:{:.6f}\r\n", in_seconds(usage.kernel_cpu),
+                     in_seconds(usage.cpu - usage.kernel_cpu));
 }
 
 /// Only the databases of which the user may ask DBSIZE.
@@ -130,7 +149,9 @@ constexpr InfoSection kInfoSections[] = {
     {"Persistence", PersistenceSection},
     {"Stats", StatsSection},
     {"Replication", [](RedisCall&) { return std::string("role:master\r\nconnected_slaves:0\r\n"); }},
+    {"CPU", CpuSection},
     {"Commandstats", CommandsSection, false},
+    {"Errorstats", ErrorsSection},
     {"Cluster", [](RedisCall&) { return std::string("cluster_enabled:0\r\n"); }},
     {"Keyspace", KeyspaceSection},
 };

@@ -102,6 +102,20 @@ RedisMessage RedisMonitor::DescribeCommand(const RedisCommand& command, std::spa
   return {.channel = "", .text = std::move(line), .topic = RedisTopic::kMonitor};
 }
 
+void RedisMonitor::CountError(std::string_view command, ByteView reply, bool is_rejected) {
+  // Scripts choose their own errors, so both the length and the number of kinds are limited.
+  constexpr size_t kKindBytesMax = 32;
+  constexpr size_t kKindsMax = 128;
+  reply = reply.substr(reply.starts_with('-') ? 1 : 0, kKindBytesMax);
+  const size_t length = reply.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-");
+  const Bytes kind(length != 0 && length != ByteView::npos && reply[length] == ' ' ? reply.substr(0, length) : "ERR");
+  ++errors.total;
+  if (errors.by_kind.size() < kKindsMax || errors.by_kind.contains(kind)) ++errors.by_kind[kind];
+  if (command.empty()) return;
+  RequestStats::Method& method = requests.Of(command);  // INFO lists the commands that have an entry.
+  ++(is_rejected ? errors.rejected_calls[std::string(command)] : method.errors);
+}
+
 void RedisMonitor::CountInThisSecond(uint64_t commands) {
   const int64_t second = (runtime.clock.Now() - started) / seconds(1);
   if (const int64_t before = std::exchange(second_, second); before != second) {

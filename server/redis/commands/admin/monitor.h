@@ -3,6 +3,7 @@
 #include <array>
 #include <deque>
 #include <functional>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -49,6 +50,9 @@ class RedisMonitor {
   /// The line for monitors. May yield.
   RedisMessage DescribeCommand(const RedisCommand& command, std::span<const Bytes> words, uint32_t database,
                                std::string_view from) const;
+  /// Counts the error `reply`, with or without its '-'. `command` is empty for an unknown one. A command that was
+  /// refused before it ran is rejected; any other has failed. Does not suspend.
+  void CountError(std::string_view command, ByteView reply, bool is_rejected);
   /// Neither suspends.
   void CountInThisSecond(uint64_t commands);
   uint64_t CommandsInLastSecond();
@@ -69,6 +73,12 @@ class RedisMonitor {
     RedisSweepCounts sweeps;
     RequestStats requests;
   } at_reset;
+  /// Since CONFIG RESETSTAT.
+  struct Errors {
+    uint64_t total = 0;
+    std::map<Bytes, uint64_t> by_kind = {};               ///< By the first word of the reply.
+    std::map<std::string, uint64_t> rejected_calls = {};  ///< By command.
+  } errors;
 
  private:
   Result<Keyspace> ScanKeys();
