@@ -25,6 +25,8 @@ constexpr size_t kBusyReadBytes = size_t{64} << 10;
 constexpr size_t kReadGrowth = 4;
 /// Answers wait for the rest of a pipeline up to here.
 constexpr size_t kFlushBytes = size_t{256} << 10;
+/// Invalidations wait this long for the answer of a running command. Few commands take longer, so few are repeated.
+constexpr Duration kInvalidationDelayMax = milliseconds(100);
 /// Commands that are answered together, if they have come together.
 constexpr size_t kTogetherMax = 64;
 constexpr size_t kTogetherBytesMax = size_t{1} << 20;
@@ -180,10 +182,11 @@ bool RedisConnection::SendPart() {
     drop.Arm(runtime_.clock.Now() + options_.overflow_timeout);
   });
   Charge();
+  holds_messages_ |= reply_.size() > answered_bytes_;
   if (writing_.locked()) stall.Arm(runtime_.clock.Now() + kWriteStall);
   const MutexLock lock(writing_);
   Status written;
-  for (size_t sent = 0; written.ok() && sent < reply_.size();) {
+  for (size_t sent = sent_bytes_; written.ok() && sent < reply_.size();) {
     const ByteView piece = reply_.PieceAt(sent).substr(0, kWriteStepBytes);
     const Instant now = runtime_.clock.Now();
     reading.Reset();
@@ -193,30 +196,46 @@ bool RedisConnection::SendPart() {
     sent += piece.size();
   }
   if (!written.ok()) stream_.Close();  // Nothing may follow a part of a string.
+  answered_bytes_ = sent_bytes_ = 0;
   reply_.Clear();
   Charge();
   return written.ok();
 }
 
+RespWriter RedisConnection::TakeMessages() {
+  passing_ = {};
+  return std::exchange(told_, {});
+}
+
 void RedisConnection::AppendMessages() {
-  const RespWriter messages = std::exchange(told_, {});
+  holds_messages_ = true;
+  const RespWriter messages = TakeMessages();
   reply_.Append(messages, 0, messages.size());
+}
+
+bool RedisConnection::EndAnswer() {
+  answered_bytes_ = reply_.size();
+  const bool is_due = holds_messages_ || told_.size() > 0 || reply_.size() >= kFlushBytes;
+  return !is_due || Flush();
 }
 
 /// Between two answers.
 bool RedisConnection::Flush() {
   AppendMessages();
-  return SendPart();
+  if (!SendPart()) return false;
+  holds_messages_ = false;
+  if (told_.size() > 0) news_.NotifyAll();
+  return true;
 }
 
 bool RedisConnection::Tell(const RedisDisclosure& disclosure, FunctionRef<void(RespWriter&)> write) {
   const NoSuspendScope whole("a message is checked and queued as a whole");
   if (!session_.MayReceive(disclosure)) return false;
-  QueueMessage(write);
+  QueueMessage(disclosure.invalidates, write);
   return true;
 }
 
-void RedisConnection::QueueMessage(FunctionRef<void(RespWriter&)> write) {
+void RedisConnection::QueueMessage(bool invalidates, FunctionRef<void(RespWriter&)> write) {
   if (told_.size() > options_.told_bytes_max || (told_.size() > kAheadBytesMin && !ReplyFits(true))) {
     ORRERY_PROBE(runtime_.probes, "redis.deaf");
     if (!ending_) {
@@ -226,8 +245,13 @@ void RedisConnection::QueueMessage(FunctionRef<void(RespWriter&)> write) {
     }
     return End();
   }
-  if (ending_) return;
+  if (ending_ && !invalidates) return;  // The client trusts its cache until the connection is closed.
+  const size_t begin = told_.size();
   write(told_);
+  if (invalidates) {
+    if (passing_.size() == 0) passes_at_ = Deadline::After(runtime_.clock.Now(), kInvalidationDelayMax);
+    passing_.Append(told_, begin, told_.size());
+  }
   Charge();
   // Each subscriber gets a copy. They must not take the room of the publisher, or of new connections.
   MemoryAccount& memory = runtime_.process.memory();
@@ -236,7 +260,7 @@ void RedisConnection::QueueMessage(FunctionRef<void(RespWriter&)> write) {
   if ((is_one_of_many && memory.IsTight()) || !memory.CheckBuffer(told_.size()).ok()) {
     ORRERY_LOG(runtime_.log, LogLevel::kWarn, "redis",
                "no room for the messages of {} in limits.memory_bytes; closing the connection", stream_.PeerName());
-    told_.Clear();
+    TakeMessages().Clear();
     Charge();
     return End();
   }
@@ -244,21 +268,39 @@ void RedisConnection::QueueMessage(FunctionRef<void(RespWriter&)> write) {
   news_.NotifyAll();
 }
 
-/// Between two commands. What comes while one is answered goes out behind its answer.
 void RedisConnection::KeepTelling() {
-  Status written;
-  while (written.ok()) {
-    news_.Await([this] { return told_.size() > 0 && quiet(); });
+  const auto may_tell_all = [this] { return told_.size() > 0 && quiet(); };
+  const auto may_pass = [this] { return passing_.size() > 0 && !holds_messages_; };
+  for (Status written; written.ok();) {
+    news_.Await([&] { return may_tell_all() || may_pass(); });
+    static_cast<void>(news_.AwaitUntil(passes_at_, may_tell_all));
     const MutexLock lock(writing_);
-    const RespWriter news = std::exchange(told_, {});
-    telling_bytes_ = news.size();
-    for (size_t sent = 0; written.ok() && sent < news.size(); sent += news.PieceAt(sent).size()) {
-      written = stream_.WriteAll(news.PieceAt(sent), Deadline::After(runtime_.clock.Now(), options_.patience));
+    if (may_tell_all()) {
+      written = SendMessages(TakeMessages());
+    } else if (may_pass() && passes_at_.PassedAt(runtime_.clock.Now())) {
+      ORRERY_PROBE(runtime_.probes, "redis.tracking.passed_command");
+      written = SendMessages(std::exchange(passing_, {}));
     }
-    telling_bytes_ = 0;
-    Charge();
   }
+  stream_.Close();  // Nothing may follow a part of a message.
   End();
+}
+
+Status RedisConnection::SendMessages(const RespWriter& news) {
+  telling_bytes_ = news.size();
+  Status written;
+  const auto send = [&](ByteView piece) {
+    written = stream_.WriteAll(piece, Deadline::After(runtime_.clock.Now(), options_.patience));
+    return piece.size();
+  };
+  // The running command appends to the reply meanwhile, so each piece is a copy.
+  for (const size_t end = answered_bytes_; written.ok() && sent_bytes_ < end;) {
+    sent_bytes_ += send(Bytes(reply_.PieceAt(sent_bytes_).substr(0, end - sent_bytes_)));
+  }
+  for (size_t sent = 0; written.ok() && sent < news.size();) sent += send(news.PieceAt(sent));
+  telling_bytes_ = 0;
+  Charge();
+  return written;
 }
 
 std::vector<RespCommand> RedisConnection::TakeCommands(Status* malformed) {
@@ -335,10 +377,12 @@ void RedisConnection::AnswerCommands() {
       if (has_refused_input_) reply_.Error(kind + std::string(malformed.message()));
       break;
     }
-    if ((none || reply_.size() >= kFlushBytes) && !Flush()) return;
+    if (!(none ? Flush() : EndAnswer())) return;
     if (none && !overflowed_ && !ending_ && !Fill()) return;
   }
-  if (Flush()) stream_.FinishWriting().IgnoreError();  // It may have hung up already.
+  // Behind a reply that was cut short, messages would be taken for its missing members.
+  if (!holds_messages_) AppendMessages();
+  if (SendPart()) stream_.FinishWriting().IgnoreError();  // It may have hung up already.
 }
 
 void RedisConnection::End() {

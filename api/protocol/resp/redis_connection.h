@@ -23,6 +23,7 @@ struct RedisDisclosure {
   const Bytes* channel = nullptr;  ///< A message on this channel.
   const Bytes* place = nullptr;    ///< A change of the key that is stored here.
   bool shows_commands = false;     ///< The commands of other clients.
+  bool invalidates = false;        ///< It invalidates cached values, so receiving it twice does no harm.
 };
 
 /// Answers the commands of one connection.
@@ -63,11 +64,16 @@ class RedisClient {
   /// Sends what has been answered so far. Waits until `done` holds, which is asked whenever `changed` is notified, or
   /// until `deadline`, or until the client hangs up. False: it did. Suspends.
   virtual bool WaitFor(Condition& changed, FunctionRef<bool()> done, Deadline deadline) = 0;
-  /// Sends what stands in the reply, which may end within an answer, and empties it. False: the client has gone, or
-  /// does not take it in. Suspends.
+  /// Sends what stands in the reply, and empties it. If that ends within an answer, even invalidations wait for
+  /// EndAnswer(). False: the client has gone, or does not take it in. Suspends.
   virtual bool SendPart() = 0;
-  /// Sends what answers nothing, behind all answers so far, also while the client says nothing. A client that does not
-  /// take in what it is told loses its connection. False: RedisSession::MayReceive forbids it. Does not suspend.
+  /// Between two commands: the reply holds whole answers, and none will be taken back. If messages wait, it sends the
+  /// answers and the messages, and empties the reply. Like WaitFor(), it must not come between the tracking of a key
+  /// and the answer with its value. False: as SendPart(). Suspends.
+  virtual bool EndAnswer() { return true; }
+  /// Sends what answers nothing, behind the present answer, or at once if there is none. An invalidation that has
+  /// waited briefly is also sent ahead of that answer. A client that does not take in what it is told loses its
+  /// connection. False: RedisSession::MayReceive forbids it. Does not suspend.
   virtual bool Tell(const RedisDisclosure& disclosure, FunctionRef<void(RespWriter&)> write) = 0;
   /// Moves unsent messages of Tell() into the reply, so that they precede the next answer. May yield.
   virtual void AppendMessages() = 0;
@@ -133,10 +139,11 @@ class RedisConnection final : private RedisClient {
  private:
   std::string Name() const override;
   size_t input_bytes() const override { return reader_.held() + ahead_.bytes(); }
-  size_t output_bytes() const override { return reply_.size() + told_.size() + telling_bytes_; }
+  size_t output_bytes() const override { return reply_.size() + told_.size() + passing_.size() + telling_bytes_; }
   Instant received_at() const override { return received_at_; }
   bool WaitFor(Condition& changed, FunctionRef<bool()> done, Deadline deadline) override;
   bool SendPart() override;
+  bool EndAnswer() override;
   bool Tell(const RedisDisclosure& disclosure, FunctionRef<void(RespWriter&)> write) override;
   void AppendMessages() override;
   bool ReplyFits(bool beside_others) override;
@@ -152,8 +159,11 @@ class RedisConnection final : private RedisClient {
 
   /// No command is being answered.
   bool quiet() const { return reading_ || waiting_ != nullptr; }
-  void QueueMessage(FunctionRef<void(RespWriter&)> write);
+  void QueueMessage(bool invalidates, FunctionRef<void(RespWriter&)> write);
   void KeepTelling();
+  RespWriter TakeMessages();
+  /// Sends the ended answers, and then `news`. Requires: the caller holds `writing_`. Suspends.
+  Status SendMessages(const RespWriter& news);
   /// Whole commands that have arrived: some of them, if there are many. An error is that of the one behind them.
   std::vector<RespCommand> TakeCommands(Status* malformed);
   bool Fill();
@@ -181,8 +191,10 @@ class RedisConnection final : private RedisClient {
   RedisReadAhead ahead_;
   bool overflowed_ = false;  ///< Input was dropped: no further command may run.
   RespWriter reply_;
-  size_t read_bytes_ = 0;  ///< At the next time; 0: it is not known to send much.
-  Instant received_at_;    ///< Of the last input that was not read ahead.
+  size_t answered_bytes_ = 0;  ///< So much of `reply_` is answers that have ended.
+  size_t sent_bytes_ = 0;      ///< So much of those has been sent ahead of messages.
+  size_t read_bytes_ = 0;      ///< At the next time; 0: it is not known to send much.
+  Instant received_at_;        ///< Of the last input that was not read ahead.
   bool has_received_ = false;
   bool has_refused_input_ = false;  ///< The last reply is an error about input that may still be arriving.
   bool gone_ = false;
@@ -192,6 +204,11 @@ class RedisConnection final : private RedisClient {
 
   Mutex writing_;
   RespWriter told_;  ///< Not yet sent.
+  /// Copies of the invalidations in `told_` that have not passed the present command yet. The originals follow its
+  /// answer, which they may outdate.
+  RespWriter passing_;
+  Deadline passes_at_ = Deadline::Never();
+  bool holds_messages_ = false;  ///< None may pass the present command.
   Condition news_{"redis: news"};
   Task telling_;  ///< Only for clients that are told something.
 };
