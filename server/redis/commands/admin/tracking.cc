@@ -22,39 +22,63 @@ Bytes KeyAtPlace(const Bytes& place) {
   return ParseRedisPlace(place).value().key;
 }
 
+/// Clients may come and go while it yields.
+void ForEachClient(const std::map<uint64_t, RedisTrackingMode>& modes, FunctionRef<void(uint64_t client)> visit) {
+  for (auto next = modes.begin(); next != modes.end();) {
+    const uint64_t client = next->first;
+    visit(client);
+    YieldAfterWork();
+    next = modes.upper_bound(client);
+  }
+}
+
+bool IsBroadcast(const RedisTrackingMode& mode, const Bytes& key) {
+  const auto behind = mode.prefixes.upper_bound(key);
+  return behind != mode.prefixes.begin() && key.starts_with(*std::prev(behind));
+}
+
 }  // namespace
 
 RedisTrackingMode* RedisTracking::ModeOf(uint64_t client) {
-  const auto found = modes_.find(client);
-  return found == modes_.end() ? nullptr : &found->second;
+  auto& modes = broadcasting_.contains(client) ? broadcasting_ : reading_;
+  return modes.contains(client) ? &modes.at(client) : nullptr;
 }
 
 void RedisTracking::Start(uint64_t client, RedisTrackingMode mode) {
-  if (mode.broadcasts) broadcasting_.insert(client);
-  modes_[client] = std::move(mode);
+  if (const RedisTrackingMode* before = ModeOf(client)) mode.rights = before->rights;
+  auto& modes = mode.broadcasts ? broadcasting_ : reading_;
+  modes[client] = std::move(mode);
+  ReviewRights(client);
 }
 
 /// Its number stays in the entries until they go.
 void RedisTracking::Stop(uint64_t client) {
   broadcasting_.erase(client);
-  modes_.erase(client);
+  reading_.erase(client);
 }
 
-bool RedisTracking::MayRead(uint64_t client, const Bytes& place) const {
-  if (shared_.authority == nullptr) return true;
-  const auto peer = shared_.peers.find(client);
-  if (peer == shared_.peers.end()) return false;
-  const Result<std::shared_ptr<const Rights>> rights = shared_.authority->RightsOf(peer->second.choices->principal);
-  return rights.ok() && CheckRedisRow(**rights, place, kMayRead).ok();
+/// A gain counts too: the client was not told of changes while it lacked the grant.
+std::shared_ptr<const Rights> RedisTracking::ReviewRights(uint64_t client) {
+  RedisTrackingMode* const mode = shared_.authority == nullptr ? nullptr : ModeOf(client);
+  if (mode == nullptr) return nullptr;
+  auto now = shared_.authority->RightsOf(shared_.peers.at(client).choices->principal).value_or(nullptr);
+  const auto old = std::exchange(mode->rights, now).value_or(now);
+  if (now == old || (now && old && now->HasGrantsOf(*old) && old->HasGrantsOf(*now))) return now;
+  ORRERY_PROBE(*shared_.probes, "redis.tracking.rights_changed");
+  Send(client, nullptr);
+  return now;
+}
+
+bool RedisTracking::MayRead(uint64_t client, const Bytes& place) {
+  const std::shared_ptr<const Rights> rights = ReviewRights(client);
+  return rights == nullptr ? shared_.authority == nullptr : CheckRedisRow(*rights, place, kMayRead).ok();
 }
 
 std::optional<RedisTracking::Lookup> RedisTracking::Register(uint64_t client, const Bytes& place) {
   YieldAfterWork(1 + WorkOfBytes(place.size()));
-  if (place.size() > kKeyBytesMax) return std::nullopt;  // Nobody can write it.
+  if (!reading_.contains(client) || place.size() > kKeyBytesMax) return std::nullopt;  // Nobody can write a longer key.
   if (!MayRead(client, place)) {
-    // It must not learn of changes, but a grant may arrive before its read.
-    const Bytes key = KeyAtPlace(place);
-    Send(client, &key, {});
+    Send(client, &place, /*reveals=*/false);  // It must not learn of changes, but a grant may arrive before its read.
     return std::nullopt;
   }
   while (kTrackedBytesMax.ReachedBy(bytes_)) {
@@ -64,7 +88,6 @@ std::optional<RedisTracking::Lookup> RedisTracking::Register(uint64_t client, co
   }
   const auto [at, is_new] = entries_.try_emplace(place, Entry{.number = ++entries_made_});
   Entry& entry = at->second;
-  if (RedisTrackingMode* const mode = ModeOf(client)) mode->is_emptied = false;
   if (is_new) bytes_ += TrackedKeyBytes(place);
   if (entry.clients.insert(client).second) bytes_ += kTrackedClientBytes;
   if (!is_new && entry.lookups == 0) return std::nullopt;
@@ -91,29 +114,28 @@ void RedisTracking::OnChange(const Bytes& place, Timestamp commit) {
   }
   if (broadcasting_.empty()) return;
   const Bytes key = KeyAtPlace(place);
-  for (auto next = broadcasting_.begin(); next != broadcasting_.end();) {
-    const uint64_t client = *next;
-    const std::set<Bytes>& prefixes = modes_.at(client).prefixes;
-    const auto behind = prefixes.upper_bound(key);
-    if (behind != prefixes.begin() && key.starts_with(*std::prev(behind)) && MayRead(client, place)) {
-      Send(client, &key, {.place = &place});
-    }
-    YieldAfterWork();
-    next = broadcasting_.upper_bound(client);
-  }
+  ForEachClient(broadcasting_, [&](uint64_t client) {
+    if (IsBroadcast(broadcasting_.at(client), key) && MayRead(client, place)) Send(client, &place);
+  });
 }
 
 void RedisTracking::OnTime(uint64_t now_ms) {
   while (!expiries_.empty() && expiries_.begin()->first <= now_ms) Invalidate(Bytes(expiries_.begin()->second));
+  const uint64_t revision = shared_.authority == nullptr ? 0 : shared_.authority->Revision();
+  if (std::exchange(reviewed_revision_, revision) == revision) return;
+  for (const auto* modes : {&reading_, &broadcasting_}) ForEachClient(*modes, [&](uint64_t id) { ReviewRights(id); });
 }
 
 void RedisTracking::OnOwnWrite(uint64_t client, const Bytes& place) {
   YieldAfterWork(1 + WorkOfBytes(place.size()));
+  const RedisTrackingMode* const mode = ModeOf(client);
+  if (mode == nullptr || mode->skips_own_writes) return;
   const auto at = entries_.find(place);
-  if (at == entries_.end() || at->second.clients.erase(client) == 0) return;
-  bytes_ -= kTrackedClientBytes;
-  const Bytes key = KeyAtPlace(place);
-  Send(client, &key, {});
+  const bool has_read = !mode->broadcasts && at != entries_.end() && at->second.clients.erase(client) > 0;
+  if (has_read) bytes_ -= kTrackedClientBytes;
+  // The feed broadcasts it too, which is enough for another connection.
+  const bool listens = mode->redirect == 0 && IsBroadcast(*mode, KeyAtPlace(place));
+  if ((has_read || listens) && MayRead(client, place)) Send(client, &place);
 }
 
 void RedisTracking::Invalidate(const Bytes& place) {
@@ -121,9 +143,8 @@ void RedisTracking::Invalidate(const Bytes& place) {
   if (entry.empty()) return;
   expiries_.erase({entry.mapped().expires_ms, place});
   bytes_ -= TrackedKeyBytes(place) + entry.mapped().clients.size() * kTrackedClientBytes;
-  const Bytes key = KeyAtPlace(place);
   for (const uint64_t client : entry.mapped().clients) {
-    SendOrEmpty(client, key, place);
+    if (reading_.contains(client) && MayRead(client, place)) Send(client, &place);
     YieldAfterWork();
   }
 }
@@ -132,49 +153,31 @@ void RedisTracking::InvalidateAll() {
   auto entries = std::exchange(entries_, {});
   auto expiries = std::exchange(expiries_, {});
   bytes_ = 0;
-  for (auto next = modes_.begin(); next != modes_.end();) {
-    const uint64_t client = next->first;
-    Send(client, nullptr, {});
-    YieldAfterWork();
-    next = modes_.upper_bound(client);
-  }
+  for (const auto* modes : {&reading_, &broadcasting_}) ForEachClient(*modes, [&](uint64_t id) { Send(id, nullptr); });
   ClearInSlices(entries);
   ClearInSlices(expiries);
 }
 
-/// Silence would leave the key in its cache, to be used once it has its rights again.
-void RedisTracking::SendOrEmpty(uint64_t client, const Bytes& key, const Bytes& place) {
-  if (Send(client, &key, {.place = &place})) return;
-  if (!std::exchange(modes_.at(client).is_emptied, true)) Send(client, nullptr, {});
-}
-
-bool RedisTracking::Send(uint64_t client, const Bytes* key, const RedisDisclosure& disclosure) {
+void RedisTracking::Send(uint64_t client, const Bytes* place, bool reveals) {
   RedisTrackingMode* const mode = ModeOf(client);
-  const auto own = shared_.peers.find(client);
-  if (mode == nullptr || own == shared_.peers.end()) return true;
-  const auto target = mode->redirect == 0 ? own : shared_.peers.find(mode->redirect);
-  if (target == shared_.peers.end()) {
-    mode->has_lost_redirect = true;
-    if (own->second.protocol == 2) return true;
-    return own->second.connection->Tell({}, [mode](RespWriter& told) {
-      told.set_protocol(3);
-      told.Push(2);
-      told.Bulk("tracking-redir-broken");
-      told.Integer(static_cast<int64_t>(mode->redirect));
-    });
-  }
-  const RedisPeer& peer = target->second;
-  if (peer.protocol == 2 && (mode->redirect == 0 || !peer.has_channels())) return true;
+  if (mode == nullptr) return;
+  const bool is_lost = mode->redirect != 0 && !shared_.peers.contains(mode->redirect);
+  mode->has_lost_redirect |= is_lost;
+  const RedisPeer& peer = shared_.peers.at(is_lost || mode->redirect == 0 ? client : mode->redirect);
+  if (peer.protocol == 2 && (is_lost || mode->redirect == 0 || !peer.has_channels())) return;
   if (shared_.probes != nullptr) ORRERY_PROBE(*shared_.probes, "redis.tracking.invalidated");
-  return peer.connection->Tell(disclosure, [&](RespWriter& told) {
+  const RedisDisclosure disclosure{.place = reveals ? place : nullptr, .invalidates = true};
+  const bool may_know = peer.connection->Tell(disclosure, [&](RespWriter& told) {
     told.set_protocol(peer.protocol);
     told.Push(peer.protocol == 2 ? 3 : 2);
     if (peer.protocol == 2) told.Bulk("message");
-    told.Bulk(peer.protocol == 2 ? "__redis__:invalidate" : "invalidate");
-    if (key == nullptr) return told.Null();
+    told.Bulk(is_lost ? "tracking-redir-broken" : peer.protocol == 2 ? "__redis__:invalidate" : "invalidate");
+    if (is_lost) return told.Integer(static_cast<int64_t>(mode->redirect));
+    if (place == nullptr) return told.Null();
     told.Array(1);
-    told.Bulk(*key);
+    told.Bulk(KeyAtPlace(*place));
   });
+  if (!may_know && place != nullptr) Send(client, nullptr);  // The connection that it redirects to has other rights.
 }
 
 }  // namespace orrery

@@ -1,16 +1,16 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
-#include <vector>
 
 #include "api/timestamp.h"
 #include "runtime/base/bytes.h"
 
 namespace orrery {
 
-struct RedisDisclosure;
+class Rights;
 struct RedisShared;
 
 /// What CLIENT TRACKING has chosen.
@@ -23,7 +23,7 @@ struct RedisTrackingMode {
   std::set<Bytes> prefixes = {};  ///< If it broadcasts. None begins another.
   bool has_chosen = false;        ///< CLIENT CACHING applies to its next command.
   bool has_lost_redirect = false;
-  bool is_emptied = false;  ///< It has read nothing since it was told to forget all keys for lack of rights.
+  std::optional<std::shared_ptr<const Rights>> rights = {};  ///< As of the last review. Null: it had none.
 };
 
 /// Which clients of this process may have cached which keys (docs/use/redis/events.md). A key that it forgets, for any
@@ -38,7 +38,9 @@ class RedisTracking {
   RedisTrackingMode* ModeOf(uint64_t client);
   void Start(uint64_t client, RedisTrackingMode mode);
   void Stop(uint64_t client);
-  size_t clients() const { return modes_.size(); }
+  /// Empties the client's cache if its rights have changed, as they may by a login. Returns them; null if it has none.
+  std::shared_ptr<const Rights> ReviewRights(uint64_t client);
+  size_t clients() const { return reading_.size() + broadcasting_.size(); }
   size_t keys() const { return entries_.size(); }
 
   /// A key whose record has to be read before a client may read it.
@@ -54,9 +56,9 @@ class RedisTracking {
 
   /// The record at `place` has changed.
   void OnChange(const Bytes& place, Timestamp commit);
-  /// Invalidates the keys that expire by then.
+  /// Invalidates the keys that expire by then, and the caches of clients whose rights have changed.
   void OnTime(uint64_t now_ms);
-  /// The client is about to write there. If it has read the key, an invalidation follows its reply.
+  /// The client has written there, or may have. If it may have cached the key, an invalidation follows its reply.
   void OnOwnWrite(uint64_t client, const Bytes& place);
   void Invalidate(const Bytes& place);
   void InvalidateAll();
@@ -70,19 +72,19 @@ class RedisTracking {
     uint64_t expires_ms = UINT64_MAX;
   };
 
-  bool MayRead(uint64_t client, const Bytes& place) const;
-  /// Null `key`: all keys. False: the receiver may not learn of it. Does not suspend.
-  bool Send(uint64_t client, const Bytes* key, const RedisDisclosure& disclosure);
-  /// For a key that the client has read. Does not suspend.
-  void SendOrEmpty(uint64_t client, const Bytes& key, const Bytes& place);
+  /// If not, ReviewRights has emptied its cache, so it need not be told of the key.
+  bool MayRead(uint64_t client, const Bytes& place);
+  /// Null `place`: all keys. `reveals`: the receiver must be allowed to read the key. Does not suspend.
+  void Send(uint64_t client, const Bytes* place, bool reveals = true);
 
   const RedisShared& shared_;
-  std::map<uint64_t, RedisTrackingMode> modes_;
-  std::set<uint64_t> broadcasting_;
+  std::map<uint64_t, RedisTrackingMode> reading_;  ///< The clients without BCAST.
+  std::map<uint64_t, RedisTrackingMode> broadcasting_;
   std::map<Bytes, Entry> entries_;
   std::set<std::pair<uint64_t, Bytes>> expiries_;
   size_t bytes_ = 0;
   uint64_t entries_made_ = 0;
+  uint64_t reviewed_revision_ = 0;  ///< As Authority::Revision().
 };
 
 }  // namespace orrery

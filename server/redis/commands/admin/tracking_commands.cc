@@ -21,9 +21,8 @@ Status AddTrackedPrefix(const Bytes& prefix, std::set<Bytes>& prefixes) {
   const auto next = prefixes.lower_bound(prefix);
   const bool is_longer = next != prefixes.begin() && prefix.starts_with(*std::prev(next));
   if (is_longer || (next != prefixes.end() && next->starts_with(prefix))) {
-    return RedisError("ERR Prefix '" + EchoedWord(prefix) + "' overlaps with an existing prefix '" +
-                      EchoedWord(is_longer ? *std::prev(next) : *next) +
-                      "'. Prefixes for a single client must not overlap.");
+    return RedisError("ERR Prefix '" + EchoedWord(is_longer ? *std::prev(next) : *next) + "' overlaps with prefix '" +
+                      EchoedWord(prefix) + "'. Prefixes for a single client must not overlap.");
   }
   prefixes.insert(prefix);
   return Status::Ok();
@@ -91,8 +90,7 @@ Status SetTracking(RedisCall& call) {
   return Status::Ok();
 }
 
-Status ChooseCaching(RedisCall& call) {
-  RedisTrackingMode* const mode = call.shared.tracking.ModeOf(call.client);
+Status ChooseCaching(const RedisCall& call, RedisTrackingMode* mode) {
   if (mode == nullptr) {
     return RedisError(
         "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled");
@@ -105,10 +103,6 @@ Status ChooseCaching(RedisCall& call) {
   }
   mode->has_chosen = true;
   return Status::Ok();
-}
-
-void WriteRedirect(const RedisTrackingMode* mode, RespWriter& reply) {
-  reply.Integer(mode == nullptr ? -1 : static_cast<int64_t>(mode->redirect));
 }
 
 void WriteTrackingInfo(const RedisTrackingMode* tracks, RespWriter& reply) {
@@ -125,7 +119,7 @@ void WriteTrackingInfo(const RedisTrackingMode* tracks, RespWriter& reply) {
   reply.Set(flags.size());
   for (const std::string_view flag : flags) reply.Bulk(flag);
   reply.Bulk("redirect");
-  WriteRedirect(tracks, reply);
+  reply.Integer(tracks == nullptr ? -1 : static_cast<int64_t>(mode.redirect));
   reply.Bulk("prefixes");
   reply.Array(mode.prefixes.size());
   for (const Bytes& prefix : mode.prefixes) reply.Bulk(prefix);
@@ -135,15 +129,16 @@ void WriteTrackingInfo(const RedisTrackingMode* tracks, RespWriter& reply) {
 
 Status RunRedisTracking(RedisCall& call) {
   const Bytes& what = call[1];
+  RedisTrackingMode* const mode = call.shared.tracking.ModeOf(call.client);
   if (IsWord(what, "GETREDIR") && call.size() == 2) {
-    WriteRedirect(call.shared.tracking.ModeOf(call.client), call.reply);
+    call.reply.Integer(mode == nullptr ? -1 : static_cast<int64_t>(mode->redirect));
   } else if (IsWord(what, "TRACKINGINFO") && call.size() == 2) {
-    WriteTrackingInfo(call.shared.tracking.ModeOf(call.client), call.reply);
+    WriteTrackingInfo(mode, call.reply);
   } else if (IsWord(what, "TRACKING") && call.size() >= 3) {
     ORRERY_RETURN_IF_ERROR(SetTracking(call));
     call.reply.Ok();
   } else if (IsWord(what, "CACHING") && call.size() == 3) {
-    ORRERY_RETURN_IF_ERROR(ChooseCaching(call));
+    ORRERY_RETURN_IF_ERROR(ChooseCaching(call, mode));
     call.reply.Ok();
   } else {
     return RedisBadSubcommand(call);
