@@ -98,6 +98,8 @@ enum class ClusterMethod : uint16_t {
   kHistory = 172,      ///< Empty request; History.
   kStateHash = 173,    ///< StateHashRequest; StateHashResponse.
   kEtcd = 174,         ///< etcdcallpb.Call; etcdcallpb.Reply. The placement driver's leader answers.
+  // 085b90f answers this with kVersionMismatch.
+  kReportRegions = 175,  ///< ReportRegionsRequest; ReportRegionsResponse. The placement driver's leader answers.
 };
 
 /// Redis messages between stores (server/redis/cluster/relay.h, server/redis/cluster/coordination.h).
@@ -240,6 +242,7 @@ inline constexpr MethodInfo kMethodTable[] = {
     {ClusterMethod::kHistory, "History"},
     {ClusterMethod::kStateHash, "StateHash"},
     {ClusterMethod::kEtcd, "Etcd"},
+    {ClusterMethod::kReportRegions, "ReportRegions"},
     {RedisMethod::kTell, "redis: tell"},
     {RedisMethod::kPushes, "redis: pushes"},
     {RedisMethod::kForward, "redis: forward"},

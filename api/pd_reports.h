@@ -62,6 +62,9 @@ struct StoreReport {
   friend bool operator==(const StoreReport&, const StoreReport&) = default;
 };
 
+/// The most reports of regions in one request, which the placement driver hears without suspending.
+inline constexpr size_t kRegionReportsMax = 256;
+
 /// What the leader of a region says of it.
 struct RegionReport {
   struct Silent {

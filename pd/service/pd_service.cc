@@ -1,5 +1,9 @@
 #include "pd/service/pd_service.h"
 
+#include <fmt/format.h>
+
+#include <utility>
+
 #include "api/cluster_api.h"
 #include "api/proto/accesspb.pb.h"
 #include "client/pd_client.h"
@@ -80,6 +84,33 @@ Result<clusterpb::ReportStoreResponse> ServeReportStore(PdLeader& leader,
   return response;
 }
 
+/// Each report is judged alone. A malformed one refuses the request before any is heard.
+Result<clusterpb::ReportRegionsResponse> ServeReportRegions(PdLeader& leader,
+                                                            const clusterpb::ReportRegionsRequest& request) {
+  if (std::cmp_greater(request.reports_size(), kRegionReportsMax)) {
+    return Status(StatusCode::kInvalidArgument, fmt::format("a request holds at most {} reports of regions, not {}",
+                                                            kRegionReportsMax, request.reports_size()));
+  }
+  std::vector<RegionReport> reports;
+  for (const std::string& bytes : request.reports()) {
+    Result<RegionReport> report = DecodePd<RegionReport>(bytes);
+    if (!report.ok()) return Status(StatusCode::kInvalidArgument, std::string(report.status().message()));
+    reports.push_back(*std::move(report));
+  }
+  clusterpb::ReportRegionsResponse response;
+  for (RegionReport& report : reports) {
+    const RegionId region = report.region.id;
+    const Result<std::optional<Instruction>> instruction = leader.Hear(std::move(report));
+    if (instruction.code() == StatusCode::kNotLeader) return instruction.status();
+    if (!instruction.ok()) {
+      response.add_refused(region.value());
+    } else if (*instruction) {
+      response.add_instructions(EncodePd(*instruction));
+    }
+  }
+  return response;
+}
+
 Status ServeFinalizeVersion(PdLeader& leader, const clusterpb::FinalizeVersionRequest& request) {
   std::vector<StoreLife> prepared;
   for (const clusterpb::Process& process : request.prepared()) {
@@ -119,6 +150,7 @@ void PdService::RegisterClusterMethods(RpcServer& server) {
   };
   add(ClusterMethod::kRegisterStore, ServeRegisterStore);
   add(ClusterMethod::kReportStore, ServeReportStore);
+  add(ClusterMethod::kReportRegions, ServeReportRegions);
   add(ClusterMethod::kFinalizeVersion, ServeFinalizeVersion);
   add(ClusterMethod::kSettings, ServeSettings);
   const auto refused = [this](const Status& status) { return Refused(status); };

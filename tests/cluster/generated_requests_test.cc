@@ -56,6 +56,7 @@ std::map<RpcMethod, std::string> UngeneratedMethods() {
       {TxnDriverMethod::kReportGcBlockers, between_stores},
       {ClusterMethod::kRegisterStore, between_stores},
       {ClusterMethod::kReportStore, between_stores},
+      {ClusterMethod::kReportRegions, between_stores},
       {ClusterMethod::kSpace, between_stores},
       {ClusterMethod::kMerge, between_stores},
       {ClusterMethod::kForward, between_stores},

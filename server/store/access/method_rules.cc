@@ -198,6 +198,7 @@ constexpr RpcRuleRow kRpcRules[] = {
     {ClusterMethod::kFinalizeVersion, Audited(AuditMessage<clusterpb::FinalizeVersionRequest>)},
     {ClusterMethod::kRegisterStore, kForStores},
     {ClusterMethod::kReportStore, kForStores},
+    {ClusterMethod::kReportRegions, kForStores},
     {ClusterMethod::kSettings, Audited(AuditMessage<clusterpb::Settings>)},
     {ClusterMethod::kSpace, kForStores},
     {ClusterMethod::kMerge, kForStores},
