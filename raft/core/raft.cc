@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "raft/core/quorum.h"
+
 namespace orrery::raft {
 namespace {
 
@@ -309,14 +311,18 @@ bool Raft::NeedsTick() const {
   return conf_->IsVoter(id_);
 }
 
-bool Raft::IsAtRest() const {
+bool Raft::IsAtRest(std::span<const PeerId> absent) const {
   if (!failure_.ok() || HasReady() || !unpersisted_.empty() || !held_.empty() || !handed_confs_.empty()) return false;
   if (log_.applied() != log_.last_index() || log_.has_pending_snapshot() || conf_->IsJoint()) return false;
   // A vote is held back for longer after a restart. Asleep this time would not pass.
   if (role_ == Role::kFollower) return leader_.valid() && vote_hold_ticks_ <= options_->election_ticks;
   if (role_ != Role::kLeader || transferee_.valid() || !reads_.empty()) return false;
-  return std::all_of(progress_.begin(), progress_.end(), [this](const Progress& progress) {
-    if (progress.peer == id_) return true;
+  const auto is_present = [&](PeerId peer) { return std::ranges::find(absent, peer) == absent.end(); };
+  if (QuorumValue(*conf_, [&](PeerId peer) -> uint64_t { return is_present(peer) ? 1 : 0; }) == 0) {
+    return false;
+  }
+  return std::all_of(progress_.begin(), progress_.end(), [&](const Progress& progress) {
+    if (progress.peer == id_ || !is_present(progress.peer)) return true;
     return progress.state == ProgressState::kReplicate && progress.match == log_.last_index() &&
            progress.acked_round == heartbeat_round_;
   });

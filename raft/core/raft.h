@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "raft/core/conf_state.h"
@@ -148,7 +149,8 @@ class Raft {
   /// applied, and all members hold it durably and have answered the last round. Others: everything they have is
   /// committed and applied, and they follow a leader. If it is so on all members, the shell may leave out their ticks
   /// (raft/region/sleep.h): what they have promised holds the longer.
-  bool IsAtRest() const;
+  /// A leader does not wait for the members in `absent`, provided that the others are a majority.
+  bool IsAtRest(std::span<const PeerId> absent = {}) const;
   /// Leader: the last round of heartbeats that began; else zero.
   uint64_t heartbeat_round() const { return heartbeat_round_; }
   /// Ok, or why this peer stopped for good. Then it sends nothing, applies nothing and answers every call with it.

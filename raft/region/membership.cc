@@ -150,7 +150,7 @@ PeerId Peer::BestTransferTarget() const {
   for (const raft::Progress& progress : raft_->progress()) {
     const raft::Member* member = conf().Find(progress.peer);
     if (progress.peer == id() || member == nullptr || !raft::VotesInNew(member->role)) continue;
-    if (!progress.recent_active && !asleep()) continue;  // Asleep, it counts on all of them to be there.
+    if (!IsInTouch(progress)) continue;
     if (best.valid() && progress.match <= best_match) continue;
     best = progress.peer;
     best_match = progress.match;

@@ -93,8 +93,9 @@ void Peer::Tick() {
   TickLogGc();
   TickConsistency();
   if (is_leader()) followers_.Tick(id(), raft_->progress(), raft_->commit());
-  const bool may_sleep =
-      is_leader() && sleep_.Tick(context_.options.sleep_after_ticks, context_.raft.election_ticks) && IsIdle();
+  const bool is_unused = is_leader() && sleep_.Tick(context_.options.sleep_after_ticks, context_.raft.election_ticks);
+  if (is_unused) WatchMembers();
+  const bool may_sleep = is_unused && IsIdle();
   const uint64_t round = raft_->heartbeat_round();
   raft_->Tick();
   if (may_sleep && is_leader() && raft_->heartbeat_round() != round && !CompactForSleep()) AskToSleep();

@@ -204,10 +204,12 @@ class Peer final : public Leadership {
   void OnAskedToSleep(const StoreLife& from, const SleepNote& note);
   /// A member sleeps and follows this peer. False if it must not: this peer leads no more, or the member is none.
   bool OnMemberAsleep(const StoreLife& from, const SleepNote& note);
-  /// The peer that this one follows says that it leads no more.
-  void OnLeaderAwake(const SleepNote& note);
-  /// The store is silent or was started anew.
-  void OnStoreLost(const StoreLife& store, WakeCause cause);
+  /// The peer that this one follows says that it leads no more, or a member that follows this one was woken.
+  void OnOtherAwake(const SleepNote& note);
+  /// The store has fallen silent, is heard again, or was started anew.
+  void OnStoreChanged(const StoreLife& store, WakeCause cause);
+  /// Leader: whether the member has answered lately, or sleeps on a store that does.
+  bool IsInTouch(const raft::Progress& member) const;
   /// If it sleeps and follows, tells its leader so: see SleepState.
   void ConfirmSleep();
 
@@ -311,6 +313,9 @@ class Peer final : public Leadership {
 
   // sleep.cc
   bool IsIdle() const;
+  bool IsAbsent(PeerId member) const;
+  void WatchMembers();
+  void WakeByMessage(PeerId from);
   void AskToSleep();
   void SettleSleep();
   void SettleLeadersSleep();

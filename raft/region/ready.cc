@@ -26,7 +26,7 @@ void Peer::Step(const StoreLife& from, const raft::Message& message) {
   ORRERY_LOG(context_.runtime.log, LogLevel::kDebug, "raft", "region {}: {}", region_id().value(), ToString(message));
   if (!SenderIsKnown(from, message)) return;
   unheard_ticks_ = 0;
-  if (asleep()) Wake(WakeCause::kMessage);
+  if (asleep()) WakeByMessage(message.from);
   // Stale, misdirected or impossible messages are refused without a change; Raft's peers repeat what matters.
   raft_->Step(message).IgnoreError();
   AfterStep();
@@ -63,7 +63,7 @@ void Peer::AfterStep() {
       RequireFacts(raft::RaftInvariants::CheckState(*raft_));
       RequireFacts(raft::RaftInvariants::CheckDelta(last_view_, view));
       ORRERY_ASSERT(!asleep() || std::ranges::all_of(raft_->progress(), [this](const raft::Progress& member) {
-        return member.peer == id() || member.state == raft::ProgressState::kReplicate;
+        return member.peer == id() || IsAbsent(member.peer) || member.state == raft::ProgressState::kReplicate;
       }));
     }
     if (context_.observer != nullptr) context_.observer->OnView(region_id(), view, raft_->conf());

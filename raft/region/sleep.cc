@@ -1,5 +1,8 @@
 #include "raft/region/sleep.h"
 
+#include <algorithm>
+#include <vector>
+
 #include "raft/region/peer.h"
 #include "raft/region/store_contacts.h"
 #include "raft/region/transport.h"
@@ -18,6 +21,7 @@ void Peer::Wake(WakeCause cause) {
     case WakeCause::kMessage: ORRERY_PROBE(probes, "region.sleep.woken_by_message"); break;
     case WakeCause::kSilence: ORRERY_PROBE(probes, "region.sleep.woken_by_silence"); break;
     case WakeCause::kRestart: ORRERY_PROBE(probes, "region.sleep.woken_by_restart"); break;
+    case WakeCause::kReturn: ORRERY_PROBE(probes, "region.sleep.woken_by_return"); break;
     case WakeCause::kNoSleeper: ORRERY_PROBE(probes, "region.sleep.woken_by_leader"); break;
   }
   host_.MarkDirty(*this);
@@ -28,16 +32,41 @@ bool Peer::IsIdle() const {
   if (region_id() == kPdRegion || stopped_ || installing_ || hash_check_.hashing() || !SplitSettled()) return false;
   if (merge_.role != MergeRole::kNone) return false;
   if (apply_queue_.has_entries() || !settled() || proposals_.any() || reads_.any()) return false;
-  return raft_->IsAtRest();
+  std::vector<PeerId> absent;
+  for (const auto& [peer, address] : members_) {
+    if (is_leader() && IsAbsent(peer)) absent.push_back(peer);
+  }
+  return raft_->IsAtRest(absent);
+}
+
+bool Peer::IsAbsent(PeerId member) const {
+  const auto found = members_.find(member);
+  return member != id() && found != members_.end() && context_.contacts.IsSilent(found->second.life);
+}
+
+bool Peer::IsInTouch(const raft::Progress& member) const {
+  return asleep() ? !IsAbsent(member.peer) : member.recent_active;
+}
+
+/// A leader with nothing to do needs to know which stores are there, also of those that it has never heard.
+void Peer::WatchMembers() {
+  if (region_id() == kPdRegion) return;
+  for (const auto& [peer, address] : members_) {
+    if (peer != id()) context_.contacts.Expect(address.life);
+  }
+}
+
+/// The leader may be unable to hear whoever wakes a follower, and would lose the region to it in its sleep.
+void Peer::WakeByMessage(PeerId from) {
+  Wake(WakeCause::kMessage);
+  const PeerId leader = raft_->leader();
+  if (!is_leader() && from != leader && members_.contains(leader)) SendSleepNote(EnvelopeItemKind::kWake, leader, 0);
 }
 
 /// The question leaves in this turn, behind the heartbeats that have just begun.
 void Peer::AskToSleep() {
   sleep_.question = SleepState::Question{
       .round = raft_->heartbeat_round(), .last = raft_->log().last_index(), .sent = false, .agreed = {}};
-  for (const auto& [peer, address] : members_) {
-    if (peer != id()) context_.contacts.Watch(address.life, 0);
-  }
 }
 
 void Peer::OnAskedToSleep(const StoreLife& from, const SleepNote& note) {
@@ -83,7 +112,7 @@ void Peer::SettleLeadersSleep() {
   for (const auto& [peer, address] : members_) {
     if (peer == id()) continue;
     if (ask) SendSleepNote(EnvelopeItemKind::kSleep, peer, question->round);
-    all = all && question->HasAgreed(peer) && context_.contacts.IsWell(address.life);
+    all = all && (IsAbsent(peer) || (question->HasAgreed(peer) && context_.contacts.IsWell(address.life)));
   }
   if (all && IsIdle()) FallAsleep();
 }
@@ -92,6 +121,9 @@ void Peer::FallAsleep() {
   if (asleep()) return;
   if (is_leader()) {
     ORRERY_PROBE(context_.runtime.probes, "region.sleep.leader");
+    if (std::ranges::any_of(members_, [this](const auto& member) { return IsAbsent(member.first); })) {
+      ORRERY_PROBE(context_.runtime.probes, "region.sleep.without_member");
+    }
   } else {
     ORRERY_PROBE(context_.runtime.probes, "region.sleep.follower");
   }
@@ -117,11 +149,12 @@ void Peer::ConfirmSleep() {
   SendSleepNote(EnvelopeItemKind::kAsleep, raft_->leader(), 0);
 }
 
-void Peer::OnLeaderAwake(const SleepNote& note) {
+void Peer::OnOtherAwake(const SleepNote& note) {
   if (raft_->leader() == note.from) Wake(WakeCause::kNoSleeper);
+  if (is_leader() && asleep() && members_.contains(note.from)) Wake(WakeCause::kMessage);
 }
 
-void Peer::OnStoreLost(const StoreLife& store, WakeCause cause) {
+void Peer::OnStoreChanged(const StoreLife& store, WakeCause cause) {
   if (stopped_) return;
   const auto lives_there = [&](PeerId peer) {
     const auto member = members_.find(peer);

@@ -16,23 +16,27 @@ enum class WakeCause : uint8_t {
   kMessage,    ///< Raft has got a message.
   kSilence,    ///< A store that it counts on says nothing any more.
   kRestart,    ///< A store that it counts on was started anew.
+  kReturn,     ///< A store that was silent is heard again.
   kNoSleeper,  ///< Its leader does not sleep.
 };
 
 /// The sleep of one replica. A region in which nothing happens needs no ticks and no heartbeats:
 ///
 ///   1. A leader that was idle for a while (a short one if nobody has asked for the region since it last slept), and
-///   whose members have everything and answered its last heartbeats, asks them
-///      behind the next heartbeats to sleep.
+///      whose members have everything and answered its last heartbeats, asks them behind the next heartbeats to
+///      sleep.
 ///   2. A member that follows it, and has nothing to do either, sleeps and says so.
 ///   3. Once all members sleep, and if nothing happened since it asked, the leader sleeps, too. Otherwise its next
 ///      heartbeats wake them.
 ///
-/// Whoever sleeps wakes by any message of Raft, by a request, and when a store that it counts on falls silent or was
-/// started anew (StoreContacts): a follower counts on its leader's store, a leader on those of all members. A replica
-/// that wakes alone misses heartbeats, so it campaigns, and that wakes the others. As a last resort sleeping followers
-/// repeat now and then, each in its turn, whom they follow (EnvelopeItemKind::kAsleep), and are told if it does not
-/// sleep or leads no more.
+/// A member on a silent store is absent. The leader sleeps without it, provided that the others are a majority.
+///
+/// Whoever sleeps wakes by any message of Raft, by a request, and when a store that it counts on falls silent, returns
+/// or was started anew (StoreContacts): a follower counts on its leader's store, a leader on those of all members. A
+/// replica that wakes alone misses heartbeats, so it campaigns, and that wakes the others. A follower that is woken by
+/// anybody but its leader wakes the leader, which may not hear the same. As a last resort sleeping followers repeat now
+/// and then, each in its turn, whom they follow (EnvelopeItemKind::kAsleep), and are told if it does not sleep or leads
+/// no more.
 ///
 /// Nothing of this concerns safety. Without ticks a follower's promise not to elect another leader only lasts longer,
 /// and the leader gives up its lease.

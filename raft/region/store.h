@@ -199,7 +199,7 @@ class Store final : private RaftTransport::Listener,
   // store_sleep.cc
   bool Ticks() const { return !ticking_.empty() || !contacts_.empty(); }
   void DispatchNote(const StoreLife& from, const EnvelopeItem& item);
-  void OnStoreLost(const StoreLife& store, WakeCause cause);
+  void OnStoreChanged(const StoreLife& store, WakeCause cause);
   void TickContacts();
   void ConfirmSleep();
   void SendPresence();

@@ -23,14 +23,38 @@ TEST_CASE("StoreContacts: who says nothing for too long is silent, once") {
   contacts.Watch(kB, 0);
   for (int tick = 0; tick < 4; ++tick) {
     CHECK(contacts.Tick().silent.empty());
-    contacts.Heard(kB);
+    CHECK_FALSE(contacts.Heard(kB));
   }
   CHECK(contacts.Tick().silent == std::vector<StoreLife>{kA});
   CHECK_FALSE(contacts.IsWell(kA));
   CHECK(contacts.IsWell(kB));
   CHECK(contacts.Tick().silent.empty());
-  contacts.Heard(kA);
-  CHECK_FALSE(contacts.IsWell(kA));  // Nobody counts on it before it is watched again.
+}
+
+TEST_CASE("StoreContacts: a silent store is still asked, and its return is noticed once") {
+  StoreContacts contacts(1, 4);
+  CHECK_FALSE(contacts.IsSilent(kA));  // Nothing is known of it.
+  for (int tick = 0; tick < 5; ++tick) {
+    contacts.Expect(kA);  // It does not count as a sign of life.
+    contacts.Tick();
+  }
+  CHECK(contacts.IsSilent(kA));
+  CHECK(contacts.Watched() == std::vector<StoreLife>{kA});
+  CHECK(contacts.Heard(kA));
+  CHECK_FALSE(contacts.Heard(kA));
+  CHECK(contacts.IsWell(kA));
+}
+
+TEST_CASE("StoreContacts: a long silence comes up for review until the store is forgotten") {
+  StoreContacts contacts(1, 4);
+  contacts.Watch(kA, 0);
+  size_t reviews = 0;
+  for (uint64_t tick = 0; tick < 4 + 2 * StoreContacts::kReviewTicks; ++tick) {
+    reviews += contacts.Tick().long_silent.size();
+  }
+  CHECK(reviews == 2);
+  contacts.Forget(kA);
+  CHECK(contacts.empty());
 }
 
 TEST_CASE("StoreContacts: another process of a store is noticed once") {
@@ -47,7 +71,7 @@ TEST_CASE("StoreContacts: a life that ended with its disk is another store") {
   StoreContacts contacts(1, 4);
   contacts.Watch(kA, 5);
   const StoreLife reborn{kA.store, Incarnation(11)};
-  contacts.Heard(reborn);
+  CHECK_FALSE(contacts.Heard(reborn));
   CHECK_FALSE(contacts.IsWell(reborn));
   for (int tick = 0; tick < 4; ++tick) CHECK(contacts.Tick().silent.empty());
   CHECK(contacts.Tick().silent == std::vector<StoreLife>{kA});

@@ -53,7 +53,7 @@ void Store::DispatchFrame(ByteView frame) {
     ORRERY_PROBE(parts_.runtime.probes, "region.envelope.wrong_life");
     return;
   }
-  contacts_.Heard(envelope.from);
+  if (contacts_.Heard(envelope.from)) OnStoreChanged(envelope.from, WakeCause::kReturn);
   for (const EnvelopeItem& item : envelope.items) {
     switch (item.kind) {
       case EnvelopeItemKind::kRaft:

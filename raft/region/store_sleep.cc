@@ -13,10 +13,15 @@ namespace {
 /// Each sleeping follower asks its leader once in so many ticks whether that sleeps, too.
 constexpr uint64_t kConfirmTicks = 600;
 
+const char* Describe(WakeCause cause) {
+  if (cause == WakeCause::kRestart) return "was restarted";
+  return cause == WakeCause::kReturn ? "is heard again" : "is silent";
+}
+
 }  // namespace
 
 void Store::DispatchNote(const StoreLife& from, const EnvelopeItem& item) {
-  if (contacts_.HeardBoot(from, item.note.boot)) OnStoreLost(from, WakeCause::kRestart);
+  if (contacts_.HeardBoot(from, item.note.boot)) OnStoreChanged(from, WakeCause::kRestart);
   if (item.kind == EnvelopeItemKind::kPresence) {
     if (item.asks && std::ranges::count(presence_for_, from) == 0) presence_for_.push_back(from);
     return;
@@ -33,20 +38,26 @@ void Store::DispatchNote(const StoreLife& from, const EnvelopeItem& item) {
   if (item.kind == EnvelopeItemKind::kSleep) {
     peer->OnAskedToSleep(from, item.note);
   } else {
-    peer->OnLeaderAwake(item.note);
+    peer->OnOtherAwake(item.note);
   }
 }
 
-void Store::OnStoreLost(const StoreLife& store, WakeCause cause) {
-  ORRERY_LOG(parts_.runtime.log, LogLevel::kInfo, "region", "store {} {}", store.store.value(),
-             cause == WakeCause::kRestart ? "was restarted" : "is silent");
-  for (auto& [region, peer] : peers_) peer->OnStoreLost(store, cause);
+void Store::OnStoreChanged(const StoreLife& store, WakeCause cause) {
+  ORRERY_LOG(parts_.runtime.log, LogLevel::kInfo, "region", "store {} {}", store.store.value(), Describe(cause));
+  for (auto& [region, peer] : peers_) peer->OnStoreChanged(store, cause);
 }
 
 void Store::TickContacts() {
   if (contacts_.empty()) return;
   const StoreContacts::Due due = contacts_.Tick();
-  for (const StoreLife& store : due.silent) OnStoreLost(store, WakeCause::kSilence);
+  for (const StoreLife& store : due.silent) OnStoreChanged(store, WakeCause::kSilence);
+  for (const StoreLife& store : due.long_silent) {
+    const auto has_member_there = [&store](const auto& each) {
+      const RegionMember* member = each.second->region().MemberOn(store.store);
+      return member != nullptr && member->life == store;
+    };
+    if (std::ranges::none_of(peers_, has_member_there)) contacts_.Forget(store);
+  }
   asks_presence_ |= due.ask;
   ConfirmSleep();
 }

@@ -116,7 +116,7 @@ const RegionMember* LeaderHandover::Successor(const Peer& peer, const Candidates
     const raft::Progress* progress = ProgressOf(peer, member.peer);
     if (progress == nullptr || store.rank >= rank_ || !raft::VotesInNew(peer.conf().Find(member.peer)->role)) continue;
     // A stalled leader's view of its followers stands still.
-    if (!is_stalled && !(IsCaughtUp(peer, member.peer) && (progress->recent_active || peer.asleep()))) continue;
+    if (!is_stalled && !(IsCaughtUp(peer, member.peer) && peer.IsInTouch(*progress))) continue;
     const uint64_t lacks = UINT64_MAX - progress->match.value();
     const std::tuple cost(store.rank, lacks, store.handed);
     if (best != nullptr && best_cost <= cost) continue;

@@ -328,9 +328,7 @@ void StoreAgent::Obey(const Instruction& instruction) {
   const raft::Member* target = MemberOn(*peer, step.store);
   const PeerId to = target == nullptr ? peer->BestTransferTarget() : target->peer;
   // Writes wait during a transfer, and the placement driver notices a dead store only much later.
-  const auto answers = [&](const raft::Progress& each) {
-    return each.peer == to && (each.recent_active || peer->asleep());
-  };
+  const auto answers = [&](const raft::Progress& each) { return each.peer == to && peer->IsInTouch(each); };
   if (to == peer->id() || std::ranges::none_of(peer->raft().progress(), answers)) return;
   peer->TransferLeader(to).IgnoreError();  // It is told again if nobody took over.
 }
