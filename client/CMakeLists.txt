@@ -5,7 +5,7 @@ orrery_library(orrery_client
     txn/region_caller.cc txn/snapshot.cc
     await_serving.cc manual_transaction.cc request_text.cc write_op.cc
     access_client.cc history_witness.cc inspect.cc keyspace_client.cc settings_client.cc state_hashes.cc store_tracker.cc upgrade_client.cc
-    feed/change_feed.cc feed/version_hold.cc
+    feed/change_feed.cc feed/quiet_ranges.cc feed/version_hold.cc
   LIBRARIES orrery_feed_api orrery_access_proto orrery_backup_proto orrery_cluster_proto orrery_region_proto orrery_api orrery_kv_api orrery_pd_api orrery_rpc orrery_fiber orrery_runtime
   PACKAGED)
 # A cluster of one store, for tests of clients.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "raft/region/changed_regions.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/fiber/long_work.h"
@@ -21,12 +22,25 @@ size_t BytesOfHint(const ChangeHint& hint) {
 
 }  // namespace
 
+ChangeIndex::Visit::Visit(ChangeIndex& index, ByteView first, ByteView last) : index_(&index) {
+  ++index.visits_;
+  if (index.changed_ == nullptr) return;
+  if (!last.empty() && (last < index.keys_.begin || index.keys_.end <= first)) return;
+  index.was_followed_ = true;  // Its feeds are about to ask.
+  index.EndQuiet();
+}
+
+ChangeIndex::Visit::~Visit() {
+  if (index_ != nullptr) --index_->visits_;
+}
+
 ChangeIndex::Write::Write(ChangeIndex& index, std::span<const RowChange> rows)
     : index_(index), generation_(index.generation_) {
   ++index.writes_;
   if (index.budget_ == nullptr) return;
   for (const RowChange& row : rows) {
     if (!index.keys_.Contains(row.key)) continue;
+    ORRERY_ASSERT(index.changed_ == nullptr);
     index.was_written_ = true;
     ++index.budget_->activity;
     if (row.family != ColumnFamily::kWrite || !row.value) continue;
@@ -46,6 +60,7 @@ void ChangeIndex::Follow(const KeySpan& keys, Timestamp from, const std::shared_
     if (keys_.begin <= keys.begin && keys.end <= keys_.end) return;
     wanted = {.begin = std::min(keys.begin, keys_.begin), .end = std::max(keys.end, keys_.end)};
   }
+  EndQuiet();
   Drop();
   budget_ = budget;
   ++budget_->activity;
@@ -53,9 +68,23 @@ void ChangeIndex::Follow(const KeySpan& keys, Timestamp from, const std::shared_
   floor_ = from;
 }
 
-bool ChangeIndex::KeepIfFollowed() {
-  if (!std::exchange(was_followed_, false)) Drop();
-  return budget_ != nullptr;
+bool ChangeIndex::KeepIfFollowed(bool keeps_quiet) {
+  if (std::exchange(was_followed_, false) || (keeps_quiet && changed_ != nullptr)) return budget_ != nullptr;
+  EndQuiet();
+  Drop();
+  return false;
+}
+
+bool ChangeIndex::BeginQuiet(Timestamp at, ChangedRegions& changed, RegionId region) {
+  ORRERY_ASSERT(is_seeded() && floor_ <= at);
+  if (visits_ > 0 || (!hints_.empty() && hints_.rbegin()->commit > at)) return false;
+  changed_ = &changed;
+  region_ = region;
+  return true;
+}
+
+void ChangeIndex::EndQuiet() {
+  if (changed_ != nullptr) std::exchange(changed_, nullptr)->Note(region_);
 }
 
 void ChangeIndex::Drop() {

@@ -43,6 +43,7 @@ Status CheckKeyspaces(const Fences& fences, const std::vector<RowChange>& rows) 
 Turn::Turn(std::shared_ptr<Led> led, Latches::Hold hold, LockWaits& lock_waits)
     : led_(std::move(led)),
       hold_(std::move(hold)),
+      visit_(led_->changes, hold_.empty() ? ByteView() : hold_.first(), hold_.empty() ? ByteView() : hold_.last()),
       lock_waits_(&lock_waits),
       term_(led_->leadership->term()),
       garbage_(*led_->garbage),

@@ -81,6 +81,7 @@ class Turn {
 
   std::shared_ptr<Led> led_;
   Latches::Hold hold_;
+  ChangeIndex::Visit visit_;
   LockWaits* lock_waits_;
   Term term_;
   GarbagePoints garbage_;

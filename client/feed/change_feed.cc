@@ -64,7 +64,8 @@ ChangeFeed::ChangeFeed(RegionCaller& regions, RpcClient& rpc, PdClient& pd, Feed
       pd_(pd),
       runtime_(regions.runtime()),
       options_(std::move(options)),
-      witness_(&pd, {}) {}
+      witness_(&pd, {}),
+      quiet_(runtime_, rpc) {}
 
 Result<FeedBatch> ChangeFeed::Next(Deadline deadline) {
   ORRERY_ASSERT(!has_ended());
@@ -92,7 +93,7 @@ Result<FeedBatch> ChangeFeed::Next(Deadline deadline) {
 }
 
 Status ChangeFeed::Open(Deadline deadline) {
-  if (!done_.empty() || !pending_.empty()) return Status::Ok();
+  if (!done_.empty() || !pending_.empty() || !quiet_.empty()) return Status::Ok();
   ORRERY_RETURN_IF_ERROR(options_.scope.Validate());
   const Keyspace keyspace = options_.scope.keyspace.value_or(Keyspace());
   Result<Moment> present = CheckMoment(pd_, options_.cursor.value_or(Moment()), deadline);
@@ -132,23 +133,39 @@ Status ChangeFeed::Advance(Deadline deadline) {
   Status confirmed = witness_.Confirm(deadline);
   if (!confirmed.ok()) return fetched.ok() || confirmed.code() != StatusCode::kTimeout ? confirmed : fetched;
   Progress before = std::exchange(unconfirmed_, std::nullopt).value();
-  if (witness_.seen().era == era) return fetched;
+  if (witness_.seen().era == era) {
+    quiet_.Confirm();
+    return fetched;
+  }
   ORRERY_PROBE(runtime_.probes, "client.feed.era_changed");
   pending_ = std::move(before.pending);
   done_ = std::move(before.done);
   events_.resize(before.events);
   buffered_bytes_ = before.buffered_bytes;
   is_round_calm_ = false;
+  TakeBack(quiet_.TakeAll());
   return Status::Ok();
 }
 
-/// A round asks about every region. While the stores have written nothing, one small request to each is enough.
+void ChangeFeed::SetQuietAside() {
+  for (Position& position : std::exchange(done_, {})) {
+    const std::optional<QuietRanges::Replicas> quiet = std::exchange(position.quiet, std::nullopt);
+    if (!quiet || !quiet_.Add(position.keys, position.at, *quiet)) done_.push_back(std::move(position));
+    YieldAfterWork();
+  }
+}
+
+void ChangeFeed::TakeBack(std::vector<KeySpan> ranges) {
+  for (KeySpan& keys : ranges) done_.push_back({.keys = std::move(keys), .at = quiet_.at()});
+}
+
+/// While the stores have written nothing, one small request to each is enough.
 void ChangeFeed::AwaitActivity(Deadline deadline) {
   if (round_began_ == Instant::Min()) return;
   const Instant began = runtime_.clock.Now();
   Instant latest = round_began_ + options_.idle_poll;
   if (!deadline.never()) latest = std::min(latest, began + (deadline.at() - began) / 2);
-  const bool is_idle = is_round_calm_ && activity_ == earlier_activity_;
+  const bool is_idle = done_.empty() || (is_round_calm_ && activity_ == earlier_activity_);
   Instant next = round_began_ + options_.poll;
   do {
     runtime_.scheduler.SleepUntil(std::min(next, latest));
@@ -158,21 +175,30 @@ void ChangeFeed::AwaitActivity(Deadline deadline) {
 
 bool ChangeFeed::HasActivity(Deadline deadline) {
   ORRERY_PROBE(runtime_.probes, "client.feed.idle");
-  const Bytes request = NewRequest(1).SerializeAsString();
-  std::vector<RpcCall> calls;
-  calls.reserve(activity_.size());
-  for (const auto& [store, activity] : activity_) {
-    calls.push_back(rpc_.CallAsync(Endpoint{NodeIdOf(store)}, StoreMethod::kChanges, request, deadline));
+  feedpb::ChangesRequest request = NewRequest(1);
+  request.clear_to();
+  if (done_.empty()) activity_.clear();  // It also counts the writes that concern only other feeds.
+  std::map<StoreId, RpcCall> calls;
+  for (const auto& [store, activity] : activity_) calls.try_emplace(store);
+  for (const StoreId store : quiet_.stores()) calls.try_emplace(store);
+  for (auto& [store, call] : calls) {
+    quiet_.AskForChanged(store, request);
+    call = rpc_.CallAsync(Endpoint{NodeIdOf(store)}, StoreMethod::kChanges, request.SerializeAsString(), deadline);
   }
-  auto call = calls.begin();
-  return std::ranges::any_of(activity_, [&call](const auto& known) {
-    const RpcReply reply = (call++)->Get();
+  for (auto& [store, call] : calls) {
+    const RpcReply reply = call.Get();
     feedpb::ChangesResponse response;
-    return !reply.status.ok() || !response.ParseFromString(reply.payload) || response.activity() != known.second;
-  });
+    if (!reply.status.ok() || !response.ParseFromString(reply.payload)) return true;
+    const auto known = activity_.find(store);
+    if (quiet_.IsAffected(store, response) || (known != activity_.end() && known->second != response.activity())) {
+      return true;
+    }
+  }
+  return false;
 }
 
 Status ChangeFeed::BeginRound(Deadline deadline) {
+  SetQuietAside();
   AwaitActivity(deadline);
   round_began_ = runtime_.clock.Now();
   if (!keeps_to_) {
@@ -182,6 +208,7 @@ Status ChangeFeed::BeginRound(Deadline deadline) {
     if (to_ <= checkpoint_) return {StatusCode::kInvalidArgument, "the cluster's time is behind the feed's"};
     keeps_to_ = streams_ = !options_.ordered;
   }
+  if (quiet_.at() < to_) TakeBack(quiet_.Renew(NewRequest(1), deadline));
   earlier_activity_ = std::exchange(activity_, {});
   is_round_calm_ = true;
   std::ranges::sort(done_, {}, [](const Position& position) { return ByteView(position.keys.begin); });
@@ -327,6 +354,10 @@ Status ChangeFeed::Take(Position position, feedpb::Answer& answer) {
   if (is_blocked) is_round_calm_ = false;
   if (!answer.blocker().empty()) blocker_ = answer.blocker();
   position.at = resolved;
+  if (answer.quiet_region() != 0 && resolved == to_) {
+    position.quiet = {.region = RegionId(answer.quiet_region()), .stores = {}};
+    for (const uint64_t store : answer.quiet_stores()) position.quiet->stores.emplace_back(store);
+  }
   (is_blocked || resolved == to_ ? done_ : pending_).push_back(std::move(position));
   YieldAfterWork(1 + static_cast<size_t>(answer.changes_size()) / 4);
   return Status::Ok();
@@ -355,11 +386,15 @@ void ChangeFeed::Narrow() {
   }
   for (Position& position : std::exchange(pending_, {}))
     (position.at < to_ ? pending_ : done_).push_back(std::move(position));
-  for (Position& position : done_) position.at = std::min(position.at, to_);
+  TakeBack(quiet_.TakeAll());
+  for (Position& position : done_) {
+    position.at = std::min(position.at, to_);
+    position.quiet.reset();
+  }
 }
 
 FeedBatch ChangeFeed::Release() {
-  Timestamp least = to_;
+  Timestamp least = quiet_.empty() ? to_ : std::min(to_, quiet_.at());
   for (const std::vector<Position>* list : {&pending_, &done_}) {
     for (const Position& position : *list) least = std::min(least, position.at);
   }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "api/feed_scope.h"
+#include "client/feed/quiet_ranges.h"
 #include "client/history_witness.h"
 #include "client/txn/region_caller.h"
 
@@ -94,6 +95,7 @@ class ChangeFeed {
     KeySpan keys;
     Timestamp at;
     bool is_misrouted = false;
+    std::optional<QuietRanges::Replicas> quiet = {};  ///< Set if its last answer has called it quiet.
   };
   struct Request;
   /// How far the feed had come before a Fetch.
@@ -105,6 +107,8 @@ class ChangeFeed {
   };
 
   Status Advance(Deadline deadline);
+  void SetQuietAside();
+  void TakeBack(std::vector<KeySpan> ranges);
   void AwaitActivity(Deadline deadline);
   bool HasActivity(Deadline deadline);
   Status BeginRound(Deadline deadline);
@@ -128,10 +132,11 @@ class ChangeFeed {
   /// Set while the placement driver has not confirmed that the last Fetch read this history. Nothing is released then.
   std::optional<Progress> unconfirmed_;
   Timestamp checkpoint_;  ///< The least of all positions. Zero until it has begun.
-  // A round brings all positions up to `to_`, but for those that locks hold back. The two lists cover the scope.
+  // A round brings all positions up to `to_`, but for those that locks hold back. These three cover the scope.
   Timestamp to_;
   std::vector<Position> pending_;
   std::vector<Position> done_;
+  QuietRanges quiet_;
   bool keeps_to_ = false;  ///< Until the checkpoint has reached it.
   bool streams_ = false;   ///< Until then, events are delivered as they come.
   bool in_snapshot_ = false;

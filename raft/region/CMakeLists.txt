@@ -1,10 +1,10 @@
 # Values of the shell: no engine, no fibers.
 orrery_library(orrery_region_values
-  SOURCES entry.cc region_command.cc envelope.cc hash_check.cc log_sizes.cc merge.cc range_index.cc split.cc store_contacts.cc
+  SOURCES changed_regions.cc entry.cc region_command.cc envelope.cc hash_check.cc log_sizes.cc merge.cc range_index.cc split.cc store_contacts.cc
   LIBRARIES orrery_api orrery_raft_core)
 orrery_test(orrery_region_values_test
   SOURCES entry_test.cc envelope_test.cc log_sizes_test.cc range_index_test.cc split_test.cc
-    store_contacts_test.cc budget_test.cc hash_check_test.cc merge_test.cc
+    store_contacts_test.cc budget_test.cc hash_check_test.cc merge_test.cc changed_regions_test.cc
   LIBRARIES orrery_region_values)
 
 # The shell of raft/core: peers, their storage, and the loop of a store.

@@ -1,3 +1,4 @@
+#include "raft/region/changed_regions.h"
 #include "raft/region/peer.h"
 #include "raft/region/peer_id.h"
 #include "raft/region/store_contacts.h"
@@ -106,6 +107,7 @@ void Peer::OnRemovedNotice() {
 }
 
 void Peer::Retire() {
+  context_.changed_regions.Note(region_id());
   stopped_ = true;
   DropUnapplied();
   proposals_.Abandon(Status(StatusCode::kUnknownOutcome, "the replica was removed before the command was committed"),

@@ -1,5 +1,6 @@
 #include "raft/region/peer.h"
 
+#include "raft/region/changed_regions.h"
 #include "raft/region/observer.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/error_site.h"
@@ -64,12 +65,14 @@ void Peer::Begin(std::unique_ptr<StateMachine> machine) {
   if (!IsEager()) raft_->DeferCommitNotices();
   AdoptConf(applied_);
   SetRegion();
+  noted_term_ = raft_->term();
   last_view_ = raft_->View();
   if (context_.observer != nullptr) context_.observer->OnStarted(region_id(), last_view_);
 }
 
 /// The record changed: so does the value that others see.
 void Peer::SetRegion() {
+  context_.changed_regions.Note(region_id());
   shared_region_.reset();
   region_ =
       Region{.id = region_id(), .epoch = record_.epoch, .begin = record_.begin, .end = record_.end, .members = {}};
@@ -189,6 +192,7 @@ void Peer::AnnounceLeadership() {
 
 void Peer::EndLeadership() {
   if (!std::exchange(announced_, false)) return;
+  context_.changed_regions.Note(region_id());
   context_.leaderships->OnLeadershipEnds(region_id());
 }
 

@@ -31,6 +31,7 @@
 namespace orrery {
 
 struct Runtime;
+class ChangedRegions;
 class Peer;
 class RaftTransport;
 class StoreContacts;
@@ -54,6 +55,7 @@ struct StoreContext {
   const MachineMaker& make_machine;
   RaftTransport& transport;
   StoreContacts& contacts;
+  ChangedRegions& changed_regions;
   LeadershipListener* leaderships;  ///< May be null.
   StoreObserver* observer;          ///< May be null.
 };
@@ -394,6 +396,7 @@ class Peer final : public Leadership {
   std::shared_ptr<const Region> shared_region_;  ///< A copy for snapshots, made on demand.
   LogIndex applied_;
   Term applied_term_;
+  Term noted_term_;  ///< The last one that ChangedRegions has heard of.
   LogIndex conf_since_;
   MergeState merge_;
   std::map<PeerId, PeerAddress> members_;

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "raft/core/invariants.h"
+#include "raft/region/changed_regions.h"
 #include "raft/region/observer.h"
 #include "raft/region/peer.h"
 #include "raft/region/peer_id.h"
@@ -52,6 +53,7 @@ void Peer::OnPersisted(raft::ReadyNumber number) {
 /// Something may have changed: look at it, and see to it in the next turn.
 void Peer::AfterStep() {
   if (StopIfFailed()) return;
+  if (std::exchange(noted_term_, raft_->term()) != raft_->term()) context_.changed_regions.Note(region_id());
   // Not only with the next Ready: a store that waits for its disk takes none, and term() would be the successor's.
   if (announced_ && raft_->term() != applied_term_) {
     ORRERY_PROBE(context_.runtime.probes, "region.leadership.deposed");
@@ -118,6 +120,7 @@ void Peer::TakeOneReady(WriteBatch& batch, std::vector<PersistTicket>& tickets) 
   if (ready.snapshot) {
     DropUnapplied();
     installing_ = true;
+    context_.changed_regions.Note(region_id());
     host_.WantInstalled(*this, std::move(ready));
     return;
   }

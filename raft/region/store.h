@@ -7,6 +7,7 @@
 #include <set>
 #include <vector>
 
+#include "raft/region/changed_regions.h"
 #include "raft/region/helper_queue.h"
 #include "raft/region/inbox.h"
 #include "raft/region/peer.h"
@@ -127,6 +128,7 @@ class Store final : private RaftTransport::Listener,
   bool IsExpected(RegionId source) const;
   /// Turns taken; for Status.
   uint64_t turns() const { return turns_; }
+  ChangedRegions& changed_regions() { return changed_regions_; }
   const SyncedRegions& synced_regions() const { return synced_regions_; }
 
  private:
@@ -236,6 +238,7 @@ class Store final : private RaftTransport::Listener,
   StoreContacts contacts_;
   raft::RaftOptions raft_options_;
   StoreBudgets budgets_;
+  ChangedRegions changed_regions_;
   StoreContext context_;
   std::map<RegionId, std::unique_ptr<Peer>> peers_;
   RangeIndex ranges_;                         ///< Of replicas, claimed ones too, and of rows that are being cleared.

@@ -39,8 +39,11 @@ constexpr TunableDuration kIndexSweepInterval("timeout.server.feed.index_sweep",
 constexpr TunableDuration kOverdueAfter("timeout.server.feed.lock_overdue", seconds(1), milliseconds(1));
 /// An index keeps commits for so long, for feeds that are a little behind another.
 constexpr TunableDuration kHintsKept("timeout.server.feed.hints", seconds(10), milliseconds(1));
+/// The requests of one round share a timestamp. It also tells the age of locks, so it must be recent.
+constexpr Duration kFeedTimestampLife = milliseconds(50);
 
-Timestamp MsBefore(Timestamp now, uint64_t ms) {
+Timestamp TimestampBefore(Timestamp now, Duration by) {
+  const auto ms = static_cast<uint64_t>(by / milliseconds(1));
   return MakeTimestamp(PhysicalMs(now) - std::min(PhysicalMs(now), ms), 0);
 }
 
@@ -110,16 +113,22 @@ class FeedService::Pull {
     const feedpb::Question& question;
     Result<std::shared_ptr<txn::Led>> led;
     Future<Unit> confirmation = {};  ///< Invalid: it is confirmed already.
+    bool is_confirmed_by_all = false;
   };
 
   Status AnswerAll() {
     ORRERY_RETURN_IF_ERROR(parts_.gate.Require(kFeedClusterVersion, "a change feed"));
     ORRERY_RETURN_IF_ERROR(CheckQuestions(request_));
-    if (request_.questions().empty()) return Status::Ok();
-    ORRERY_ASSIGN_OR_RETURN(now_, parts_.leaders.TakeTimestamp(deadline_));
-    if (Timestamp(request_.to()) > now_) {
-      return {StatusCode::kInvalidArgument, "the end of the interval has not been issued by the placement driver"};
+    if (!request_.questions().empty() || (request_.has_since() && request_.to() != 0)) {
+      ORRERY_ASSIGN_OR_RETURN(now_, service_.TakeTimestamp(Timestamp(request_.to()), deadline_));
+      if (Timestamp(request_.to()) > now_) {
+        return {StatusCode::kInvalidArgument, "the end of the interval has not been issued by the placement driver"};
+      }
     }
+    // Legal: a store of release 0.3.0 does not list them.
+    if (request_.has_since() && !parts_.runtime.probes.Buggify("server.feed.lists_no_regions", 0.005)) ListChanged();
+    if (request_.questions().empty()) return Status::Ok();
+    service_.questions_ += static_cast<uint64_t>(request_.questions_size());
     std::vector<Asked> all = FindAndConfirm();
     ORRERY_RETURN_IF_ERROR(ticket_.Begin());
     for (Asked& asked : all) {
@@ -133,6 +142,18 @@ class FeedService::Pull {
       YieldAfterWork(4);
     }
     return Status::Ok();
+  }
+
+  void ListChanged() {
+    service_.is_quiet_followed_ = true;
+    const ChangedRegions& all = parts_.store.changed_regions();
+    feedpb::ChangedRegions& changed = *response_.mutable_changed();
+    changed.mutable_mark()->set_boot(all.mark().boot);
+    changed.mutable_mark()->set_notes(all.mark().notes);
+    const auto regions = all.Since({.boot = request_.since().boot(), .notes = request_.since().notes()});
+    if (!regions) return;
+    changed.set_is_complete(true);
+    for (const RegionId region : *regions) changed.add_regions(region.value());
   }
 
   /// kNotLeader, kEpochNotMatch.
@@ -171,6 +192,7 @@ class FeedService::Pull {
     for (size_t i = 0; i < confirmed.size(); ++i) {
       if (confirmed[i]) {
         ORRERY_PROBE(parts_.runtime.probes, "server.feed.confirmed_quietly");
+        all[idle_places[i]].is_confirmed_by_all = true;
       } else {
         AskRaft(all[idle_places[i]]);
       }
@@ -221,11 +243,13 @@ class FeedService::Pull {
         ORRERY_RETURN_IF_ERROR(CheckLeads(led, question));
       }
     }
-    return Read(led, question, std::move(area), answer);
+    return Read(asked, std::move(area), answer);
   }
 
   /// Takes the snapshot, the marks and the hints without suspending in between. Requires: CheckLeads.
-  Status Read(txn::Led& led, const feedpb::Question& question, txn::ChangeArea area, feedpb::Answer& answer) {
+  Status Read(const Asked& asked, txn::ChangeArea area, feedpb::Answer& answer) {
+    txn::Led& led = **asked.led;
+    const feedpb::Question& question = asked.question;
     const auto& machine = parts_.store.Find(RegionId(question.region()))->machine_as<DataMachine>();
     const Timestamp oldest = request_.snapshot() ? area.from.Next() : area.from;
     if (oldest < machine.garbage().safe) return CursorTooOld(oldest, machine.garbage().safe);
@@ -243,8 +267,10 @@ class FeedService::Pull {
     const bool with_image = request_.snapshot() || erased_at != Timestamp();
     std::optional<std::vector<txn::ChangeHint>> hints;
     if (!with_image && led.changes.Covers(area)) hints = led.changes.Find(area);
-    led.changes.ForgetUpTo(
-        std::min(area.from, MsBefore(now_, static_cast<uint64_t>(kHintsKept.Get() / milliseconds(1)))));
+    // Only a member that has confirmed the term is certain to note the next one.
+    const bool may_be_quiet = asked.is_confirmed_by_all && hints && hints->empty() &&
+                              led.changes.BeginQuiet(area.to, parts_.store.changed_regions(), snapshot.region().id);
+    led.changes.ForgetUpTo(std::min(area.from, TimestampBefore(now_, kHintsKept.Get())));
 
     ORRERY_ASSIGN_OR_RETURN(const Timestamp locked_from, StopAtLocks(snapshot, area, answer));
     std::vector<txn::CommittedChange> changes;
@@ -267,7 +293,20 @@ class FeedService::Pull {
     answer.set_outcome(area.to.Next() == locked_from ? feedpb::Answer::BLOCKED : feedpb::Answer::ANSWERED);
     answer.set_resolved(area.to.value());
     if (area.keys.end != question.end()) answer.set_end(area.keys.end);
+    if (may_be_quiet && area.to == Timestamp(request_.to()))
+      ORRERY_RETURN_IF_ERROR(TellIfQuiet(snapshot, area, answer));
     return Tell(changes, answer);
+  }
+
+  /// A stored lock may commit at a timestamp that was issued long before its command comes.
+  static Status TellIfQuiet(const RegionSnapshot& snapshot, const txn::ChangeArea& area, feedpb::Answer& answer) {
+    const std::unique_ptr<EngineIterator> lock = snapshot.Scan(ColumnFamily::kLock, area.keys.begin, area.keys.end);
+    lock->SeekToFirst();
+    ORRERY_RETURN_IF_ERROR(lock->status());
+    if (lock->Valid()) return Status::Ok();
+    answer.set_quiet_region(snapshot.region().id.value());
+    for (const RegionMember& member : snapshot.region().members) answer.add_quiet_stores(member.life.store.value());
+    return Status::Ok();
   }
 
   /// Narrows `area` to keys that were all erased after area.from, and returns when; or to keys of which none was.
@@ -288,10 +327,8 @@ class FeedService::Pull {
     LockPusher& pusher = *service_.pusher_;
     const Timestamp wanted = area.to;
     const auto passed = [&pusher](const txn::LockRecord& lock) { return pusher.Passed(lock); };
-    ORRERY_ASSIGN_OR_RETURN(
-        const auto overdue,
-        txn::StopAtLocks(snapshot, area, MsBefore(now_, static_cast<uint64_t>(kOverdueAfter.Get() / milliseconds(1))),
-                         passed));
+    ORRERY_ASSIGN_OR_RETURN(const auto overdue,
+                            txn::StopAtLocks(snapshot, area, TimestampBefore(now_, kOverdueAfter.Get()), passed));
     if (!overdue.empty()) {
       pusher.Push(overdue, now_);
       ORRERY_ASSIGN_OR_RETURN(const RowKeyParts key, ParseRowKey(overdue.front().row_key));
@@ -370,12 +407,25 @@ void FeedService::Changes(const CallContext& call, const feedpb::ChangesRequest&
   work->reply(std::move(response));
 }
 
+Result<Timestamp> FeedService::TakeTimestamp(Timestamp wanted, Deadline deadline) {
+  const Instant now = parts_.runtime.clock.Now();
+  if (wanted <= taken_ && now < taken_at_ + kFeedTimestampLife) return taken_;
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp taken, parts_.leaders.TakeTimestamp(deadline));
+  taken_ = std::max(taken_, taken);
+  taken_at_ = std::max(taken_at_, now);
+  return taken;
+}
+
 void FeedService::SweepIndexes() {
   for (bool is_any_left = true; is_any_left;) {
     parts_.runtime.scheduler.SleepFor(kIndexSweepInterval.Get());
     is_any_left = false;
+    const bool keeps_quiet = std::exchange(is_quiet_followed_, false);
     for (const auto& [region, unused] : parts_.leaders.led()) {
-      is_any_left |= parts_.leaders.Find(region).value()->changes.KeepIfFollowed();
+      txn::ChangeIndex& index = parts_.leaders.Find(region).value()->changes;
+      is_any_left |= index.KeepIfFollowed(keeps_quiet);
+      // No question makes a quiet one forget.
+      if (index.is_quiet()) index.ForgetUpTo(TimestampBefore(taken_, kHintsKept.Get()));
     }
   }
 }
@@ -383,6 +433,8 @@ void FeedService::SweepIndexes() {
 void FeedService::WriteMetrics(MetricsText& text) const {
   text.Counter("orrery_feed_changes_total", "Changes that this store has sent to change feeds.");
   text.Add(changes_);
+  text.Counter("orrery_feed_questions_total", "Ranges of keys about which change feeds have asked this store.");
+  text.Add(questions_);
   text.Counter("orrery_feed_scans_total", "Pages of change feeds that were read by a scan instead of the index.");
   text.Add(scans_);
   text.Gauge("orrery_feed_index_bytes", "Memory of the indexes of recent commits.");

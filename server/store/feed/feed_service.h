@@ -4,8 +4,10 @@
 #include <vector>
 
 #include "api/service.h"
+#include "api/timestamp.h"
 #include "runtime/base/ids.h"
 #include "runtime/base/status.h"
+#include "runtime/base/time.h"
 #include "runtime/fiber/task.h"
 #include "runtime/fiber/task_group.h"
 #include "server/store/raw/read_budget.h"
@@ -61,6 +63,8 @@ class FeedService {
   class Pull;
 
   void Changes(const CallContext& call, const feedpb::ChangesRequest& request, Reply<feedpb::ChangesResponse> reply);
+  /// A recent timestamp from Leaders::TakeTimestamp, which is at least `wanted` if that has been issued. May suspend.
+  Result<Timestamp> TakeTimestamp(Timestamp wanted, Deadline deadline);
   /// Frees the indexes that nobody asks for, until none is left. Suspends.
   void SweepIndexes();
 
@@ -70,6 +74,10 @@ class FeedService {
   std::unique_ptr<QuietConfirmation> confirmation_;
   std::unique_ptr<LockPusher> pusher_;  ///< Null until the first question.
   uint64_t served_ = 0;                 ///< Names fibers.
+  Timestamp taken_;                     ///< The latest one.
+  Instant taken_at_ = Instant::Min();
+  bool is_quiet_followed_ = false;  ///< A feed has asked for the changed regions since the last sweep.
+  uint64_t questions_ = 0;
   uint64_t changes_ = 0;
   uint64_t scans_ = 0;
   Task sweeper_;
