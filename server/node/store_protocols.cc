@@ -109,6 +109,7 @@ Status StoreProtocols::ServeRedisClients() {
           },
       .has_version_3 = [this] { return services_.gate().prepared_version() >= 3 && !config_.redis_simple_layout; },
       .has_feed = [this] { return services_.serves_feeds(); },
+      .has_reply_parts = [this] { return services_.gate().prepared_version() >= 4; },
       .knows_version = [this] { return services_.gate().knows_version(); },
       .refuses_cluster = config_.redis_standalone,
       .reply_bytes_max = config_.options.reply_bytes_max,

@@ -39,8 +39,8 @@ orrery_library(orrery_redis
     commands/subcommands.cc commands/event_names.cc commands/admin/tracking.cc commands/admin/tracking_commands.cc
     lua/script_commands.cc lua/script_run.cc lua/script_store.cc lua/scripts.cc
     session/all_commands.cc session/batches.cc session/multi.cc session/redelivery.cc session/redis_node.cc
-    session/service.cc session/session.cc session/session_access.cc session/subscriptions.cc session/sweeper.cc
-    session/forwarded_work.cc session/forwarding.cc session/session_transactions.cc
+    session/service.cc session/session.cc session/authorization.cc session/subscriptions.cc session/sweeper.cc
+    session/forwarded_work.cc session/forwarding.cc session/executor.cc
     session/change_follower.cc session/session_tracking.cc
     commands/admin/acl_command.cc commands/admin/config_command.cc commands/admin/redaction.cc commands/object_commands.cc
     data/field_expiries.cc commands/collections/hash.cc commands/collections/field_expiry_commands.cc

@@ -189,8 +189,8 @@ TEST_CASE("Redis at the leader: only the permission of the present attempt commi
       const RedisForwardReply reply = RedisForwardReply::Decode(answer.payload).value();
       return std::pair(reply.verdict, reply.attempt);
     };
-    Bytes work = RedisForwardedWork().EncodeHead();
-    RedisForwardedWork::AppendCommand({"INCR", "k"}, work);
+    const RedisOrder order{.words = {"INCR", "k"}};
+    const Bytes work = EncodeRedisWork({.orders = {&order, 1}}, 2, 0);
     const auto [verdict, attempt] = ask({}, work);
     REQUIRE(verdict == Verdict::kPrepared);
     CHECK(ask({}).first == Verdict::kPrepared);

@@ -38,7 +38,7 @@ Result<RedisForwardReply> RedisForwardReply::Decode(ByteView bytes) {
                           .commit = {.start = Timestamp(decoder.Varint()), .key = Bytes(decoder.LengthPrefixed())},
                           .result = decoder.Rest()};
   ORRERY_RETURN_IF_ERROR(decoder.Finish("the reply to a forwarded Redis command"));
-  if (reply.verdict >= Verdict::kDone && reply.verdict <= Verdict::kForgotten) return reply;
+  if (reply.verdict >= Verdict::kDone && reply.verdict <= Verdict::kPart) return reply;
   return Status(StatusCode::kCorruption, "the reply to a forwarded Redis command has an unknown verdict");
 }
 

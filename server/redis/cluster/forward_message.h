@@ -16,10 +16,10 @@ inline constexpr Duration kRedisForwardPoll = milliseconds(500);
 /// How long it asks in vain for a result that it cannot look up.
 inline constexpr Duration kRedisForwardSilenceMax = seconds(3);
 
-/// One attempt to commit.
+/// One attempt to commit, or one part of a reply.
 struct RedisForwardAttempt {
   uint64_t run = 0;     ///< Drawn when the work arrives, which it may do twice. 0: none.
-  uint64_t number = 0;  ///< From 1. The earlier attempts of this run had no effect.
+  uint64_t number = 0;  ///< From 1. With a commit: the earlier ones of this run had no effect.
   bool operator==(const RedisForwardAttempt&) const = default;
 };
 
@@ -40,11 +40,13 @@ struct RedisForwardReply {
     kPrepared = 3,   ///< It waits for permission.
     kDeclined = 4,   ///< This run has had no effect, and never will.
     kForgotten = 5,  ///< It does not run there now.
+    kPart = 6,       ///< It waits until the sender has confirmed a part of the reply, as it would permit a commit.
   };
   Verdict verdict = Verdict::kForgotten;
   RedisForwardAttempt attempt = {};
   RedisCommitId commit = {};  ///< With kPrepared.
   /// With kDone. With kPrepared: what it will be after the commit; empty if that does not follow from the commit.
+  /// With kPart: the offset in the reply as a varint, and the bytes from there on.
   ByteView result = {};
 
   Bytes Encode() const;

@@ -18,15 +18,19 @@ constexpr size_t kForwardedMax = 2048;
 /// Other writers of the same keys wait meanwhile.
 constexpr TunableDuration kPermissionTimeout("timeout.redis.permission", seconds(1), milliseconds(1));
 constexpr Duration kNearPermission = milliseconds(5);
+/// Once the large replies of other runs take so much, a reply is left to the store of its client, which waits for room.
+constexpr size_t kHeldReplyBytesMax = size_t{32} << 20;
 
 }  // namespace
 
-RedisForwardServer::Run::Run(Runtime& runtime, StoreId store, Origin& origin, uint64_t number)
-    : runtime_(runtime),
+RedisForwardServer::Run::Run(RedisForwardServer& server, StoreId store, uint64_t number)
+    : server_(server),
+      runtime_(server.runtime_),
       store_(store),
-      origin_(origin),
+      origin_(server.origins_[store]),
       state_{.verdict = ServedVerdict::kRunning, .attempt = {.run = number}},
-      memory_(&runtime.process.memory()) {}
+      memory_(&runtime_.process.memory()),
+      reply_memory_(&runtime_.process.memory()) {}
 
 void RedisForwardServer::Run::Answer() {
   if (!responder_.valid()) return;
@@ -37,8 +41,9 @@ void RedisForwardServer::Run::Answer() {
 /// A request is held while there is nothing to say. It times out, and the next one is told that the work goes on.
 void RedisForwardServer::Run::Take(const RedisForwardRequest& request, Responder responder) {
   heard_at_ = runtime_.clock.Now();
-  if (state_.verdict == ServedVerdict::kPrepared && request.permits == state_.attempt) {
-    origin_.is_far = heard_at_ - asked_at_ > kNearPermission;
+  const bool is_prepared = state_.verdict == ServedVerdict::kPrepared;
+  if ((is_prepared || state_.verdict == ServedVerdict::kPart) && request.permits == state_.attempt) {
+    if (is_prepared) origin_.is_far = heard_at_ - asked_at_ > kNearPermission;
     state_.verdict = ServedVerdict::kRunning;
     permitted_.NotifyAll();
   }
@@ -48,15 +53,38 @@ void RedisForwardServer::Run::Take(const RedisForwardRequest& request, Responder
   if (was_held || state_.verdict != ServedVerdict::kRunning) Answer();
 }
 
-void RedisForwardServer::Run::AskPermission(RedisCommitId commit, Bytes result) {
-  ORRERY_ASSERT(state_.verdict == ServedVerdict::kRunning || state_.verdict == ServedVerdict::kPrepared);
-  state_.verdict = ServedVerdict::kPrepared;
+void RedisForwardServer::Run::Ask(ServedVerdict verdict, RedisCommitId commit, Bytes result) {
+  ORRERY_ASSERT(state_.verdict != ServedVerdict::kDone && state_.verdict != ServedVerdict::kDeclined);
+  state_.verdict = verdict;
   ++state_.attempt.number;
   state_.commit = std::move(commit);
   result_ = std::move(result);
-  keeps_result_ = result_.empty();
   asked_at_ = runtime_.clock.Now();
   Answer();
+}
+
+void RedisForwardServer::Run::AskPermission(RedisCommitId commit, Bytes result) {
+  keeps_result_ = result.empty();
+  Ask(ServedVerdict::kPrepared, std::move(commit), std::move(result));
+}
+
+bool RedisForwardServer::Run::SendPart(size_t offset, ByteView part) {
+  const ScopedStage stage("reply");
+  Bytes bytes;
+  Encoder(bytes).Varint(offset).Raw(part);
+  Ask(ServedVerdict::kPart, {}, std::move(bytes));
+  // After a commit the sender keeps asking for so long. Before one, other writers of the same keys may be waiting.
+  const Duration timeout = keeps_result_ ? kRedisForwardSilenceMax : kPermissionTimeout.Get();
+  const auto is_confirmed = [this] { return state_.verdict == ServedVerdict::kRunning; };
+  return permitted_.AwaitUntil(Deadline::After(asked_at_, timeout), is_confirmed);
+}
+
+bool RedisForwardServer::Run::HoldReply(size_t bytes) {
+  if (bytes == reply_memory_.bytes()) return true;
+  const size_t others = server_.reply_bytes_ - reply_memory_.bytes();
+  const bool fits = (bytes < reply_memory_.bytes() || others < kHeldReplyBytesMax) && reply_memory_.Set(bytes).ok();
+  server_.reply_bytes_ = others + reply_memory_.bytes();
+  return fits;
 }
 
 bool RedisForwardServer::Run::AwaitPermission() {
@@ -98,7 +126,7 @@ void RedisForwardServer::Receive(StoreId origin, Bytes bytes, Responder responde
     return known->second.Take(*request, std::move(responder));
   }
   if (request->work.empty()) return responder.Complete(RedisForwardReply().Encode());
-  const auto entry = runs_.try_emplace(key, runtime_, origin, origins_[origin], random_.NextU64() | 1).first;
+  const auto entry = runs_.try_emplace(key, *this, origin, random_.NextU64() | 1).first;
   Run& run = entry->second;
   run.Take(*request, std::move(responder));
   const size_t offset = bytes.size() - request->work.size();
@@ -118,6 +146,7 @@ void RedisForwardServer::Finish(Runs::iterator entry, std::optional<Bytes> resul
   Run& run = entry->second;
   run.state_.verdict = result ? ServedVerdict::kDone : ServedVerdict::kDeclined;
   run.state_.commit = {};
+  run.HoldReply(0);
   run.result_ = std::move(result).value_or(Bytes());
   run.Answer();
   if (!run.keeps_result_ || !run.memory_.Set(sizeof(Run) + run.result_.size()).ok()) {

@@ -27,10 +27,10 @@ class RedisForwardServer {
   };
 
  public:
-  /// One transaction that runs here. Only AwaitPermission suspends.
+  /// One transaction that runs here. Only AwaitPermission and SendPart suspend.
   class Run {
    public:
-    Run(Runtime& runtime, StoreId store, Origin& origin, uint64_t number);
+    Run(RedisForwardServer& server, StoreId store, uint64_t number);
 
     StoreId origin() const { return store_; }
     /// Whether its store is so slow to permit commits that the clients of other stores should not share them.
@@ -41,13 +41,19 @@ class RedisForwardServer {
     void AskPermission(RedisCommitId commit, Bytes result);
     /// False: the attempt must not commit.
     bool AwaitPermission();
+    /// Sends the bytes of the reply that begin at `offset`. False: its store has not confirmed them in time.
+    bool SendPart(size_t offset, ByteView part);
+    /// Whether there is room for a large reply of so many bytes, instead of those that it held before.
+    bool HoldReply(size_t bytes);
 
    private:
     friend RedisForwardServer;
 
     void Take(const RedisForwardRequest& request, Responder responder);
     void Answer();
+    void Ask(RedisForwardReply::Verdict verdict, RedisCommitId commit, Bytes result);
 
+    RedisForwardServer& server_;
     Runtime& runtime_;
     const StoreId store_;
     Origin& origin_;
@@ -59,6 +65,7 @@ class RedisForwardServer {
     Responder responder_;
     Condition permitted_{"redis: permission to commit"};
     MemoryAccount::Charge memory_;
+    MemoryAccount::Charge reply_memory_;
   };
 
   /// Returns the result of `work`, or nothing if it declines and has had no effect. Suspends.
@@ -83,6 +90,7 @@ class RedisForwardServer {
   const Handler handler_;
   Random random_;
   std::map<StoreId, Origin> origins_;
+  size_t reply_bytes_ = 0;  ///< What all runs hold by HoldReply.
   Runs runs_;
   Timer forgetting_;
   TaskGroup fibers_;

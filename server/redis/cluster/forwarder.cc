@@ -37,12 +37,13 @@ bool RedisForwarder::MayTry(StoreId store) const {
   return avoided == avoided_until_.end() || avoided->second <= runtime_.clock.Now();
 }
 
-Result<Bytes> RedisForwarder::Run(StoreId store, ByteView work) {
+Result<Bytes> RedisForwarder::Run(StoreId store, ByteView work, FunctionRef<bool(uint64_t, ByteView)> take_part) {
   const ScopedStage stage("forward");
   RedisForwardRequest request{.id = ++last_id_, .work = work};
   // Of the attempt that is permitted.
   RedisCommitId commit;
   Bytes result;
+  bool has_permitted = false;
   Instant heard_at = runtime_.clock.Now();
   for (int failures = 0;;) {
     const Deadline deadline = Deadline::After(runtime_.clock.Now(), kForwardAttemptTimeout.Get());
@@ -57,7 +58,6 @@ Result<Bytes> RedisForwarder::Run(StoreId store, ByteView work) {
       continue;
     }
     request.work = {};
-    const bool has_permitted = request.permits.run != 0;
     if (!reply.ok()) {
       const bool insists = has_permitted && result.empty() && now - heard_at < kRedisForwardSilenceMax;
       // One request may time out although the store is well: it is held while the work runs.
@@ -70,7 +70,7 @@ Result<Bytes> RedisForwarder::Run(StoreId store, ByteView work) {
     }
     failures = 0;
     heard_at = now;
-    const bool is_other_run = has_permitted && reply->attempt.run != request.permits.run;
+    const bool is_other_run = request.permits.run != 0 && reply->attempt.run != request.permits.run;
     if (is_other_run || reply->verdict == ForwardVerdict::kForgotten) break;
     if (reply->verdict == ForwardVerdict::kDone) {
       // Legal: the store may have died.
@@ -78,12 +78,19 @@ Result<Bytes> RedisForwarder::Run(StoreId store, ByteView work) {
       return Bytes(reply->result);
     }
     if (reply->verdict == ForwardVerdict::kDeclined) return NotRunThere();
+    if (reply->verdict == ForwardVerdict::kPart) {
+      Decoder part(reply->result);
+      const uint64_t offset = part.Varint();
+      if (!take_part(offset, part.Rest()) && !has_permitted) break;
+      request.permits = reply->attempt;
+    }
     if (reply->verdict != ForwardVerdict::kPrepared) continue;
+    has_permitted = true;
     request.permits = reply->attempt;
     commit = std::move(reply->commit);
     result = reply->result;
   }
-  return request.permits.run == 0 ? NotRunThere() : LookUp(store, commit, std::move(result));
+  return has_permitted ? LookUp(store, commit, std::move(result)) : NotRunThere();
 }
 
 Result<Bytes> RedisForwarder::LookUp(StoreId store, const RedisCommitId& commit, Bytes result) {

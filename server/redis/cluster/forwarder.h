@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <map>
 
+#include "runtime/base/function_ref.h"
 #include "runtime/base/ids.h"
 #include "server/redis/cluster/forward_message.h"
 
@@ -21,7 +22,9 @@ class RedisForwarder {
   bool MayTry(StoreId store) const;
   /// The result of `work` at `store`. kNotLeader: it has had no effect there, and never will. kUnknownOutcome. Suspends
   /// for as long as the store says that it is running, and to look up an outcome that the store does not tell.
-  Result<Bytes> Run(StoreId store, ByteView work);
+  /// `take_part` gets the parts of a long reply, which may begin anew. If it returns false before a commit was
+  /// permitted, the work is withdrawn. It may yield.
+  Result<Bytes> Run(StoreId store, ByteView work, FunctionRef<bool(uint64_t offset, ByteView part)> take_part);
 
  private:
   Result<Bytes> LookUp(StoreId store, const RedisCommitId& commit, Bytes result);

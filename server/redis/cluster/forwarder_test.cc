@@ -39,7 +39,9 @@ class ForwardingNode final : public Node, private RedisStorage {
  public:
   ForwardingNode(Runtime& runtime, std::optional<Result<Bytes>>& result)
       : transport_(RpcEnvironment::Of(runtime)), client_(transport_), forwarder_(runtime, client_, *this) {
-    task_ = runtime.domain.Spawn("forward", [this, &result] { result = forwarder_.Run(StoreId(1), "work"); });
+    task_ = runtime.domain.Spawn("forward", [this, &result] {
+      result = forwarder_.Run(StoreId(1), "work", [](uint64_t, ByteView) { return true; });
+    });
   }
   void RequestStop() override {}
 

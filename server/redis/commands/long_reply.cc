@@ -71,7 +71,7 @@ Status RedisOutlet::PassOn(RedisCall& call) {
     ORRERY_PROBE(runtime_.probes, "redis.reply_in_parts");
     ORRERY_RETURN_IF_ERROR(ConfirmRedisRights(call));
     begun_ = true;
-    if (!client_.SendPart()) return Status(StatusCode::kClosed, "the client stopped reading");
+    if (client_ == nullptr || !client_->SendPart()) return Status(StatusCode::kClosed, "the client stopped reading");
   }
   runtime_.scheduler.Yield();  // Rows from memory and a quick client never make it wait.
   call.transaction.set_deadline(Deadline::After(runtime_.clock.Now(), kRedisPatience));

@@ -17,8 +17,8 @@ struct Runtime;
 /// command that writes nothing and has a transaction of its own is given one.
 class RedisOutlet {
  public:
-  /// Both outlive it.
-  RedisOutlet(Runtime& runtime, RedisClient& client) : runtime_(runtime), client_(client) {}
+  /// Both outlive it. A null `client` is one of another store, which counts as gone.
+  RedisOutlet(Runtime& runtime, RedisClient* client) : runtime_(runtime), client_(client) {}
 
   /// How many rows to read next, where `usual` would do.
   uint32_t PageRows(uint32_t usual);
@@ -30,7 +30,7 @@ class RedisOutlet {
 
  private:
   Runtime& runtime_;
-  RedisClient& client_;
+  RedisClient* client_;
   bool begun_ = false;
 };
 

@@ -50,6 +50,12 @@ std::optional<Bytes> HintedRow(const RedisMemberHint& hint, RedisRecord& record)
 
 }  // namespace
 
+bool RedisKeyUse::IsValid() const {
+  const auto is_place = [](const Bytes& place) { return ParseRedisPlace(place).has_value(); };
+  return std::ranges::all_of(written, is_place) &&
+         std::ranges::all_of(read, is_place, &RedisVersions::value_type::first);
+}
+
 Status RedisTransaction::CheckLimits() const {
   ORRERY_RETURN_IF_ERROR(no_room_);
   return work_ > kTransactionWorkMax ? RedisError("ERR the command reads too much data for one transaction")
@@ -74,6 +80,9 @@ Status RedisTransaction::CountRow(size_t bytes) {
 Status RedisTransaction::CountWrite(const Bytes& key, ByteView value) {
   if (lists_changes_ && RedisDataSpan().Contains(key) && RedisRecordPlace(key).value_or(key) == key) {
     PushInSlices(changes_, {.key = key, .value = Bytes(RedisRecordHead(value))});
+  }
+  if (listed_writes_ != nullptr && RedisDataSpan().Contains(key)) {
+    if (const std::optional<ByteView> place = RedisRecordPlace(key)) listed_writes_->emplace(*place);
   }
   const size_t bytes = key.size() + value.size();
   written_bytes_ += bytes + kRedisRowOverheadBytes;
@@ -152,6 +161,7 @@ bool RedisTransaction::BeginUntimed() {
 
 void RedisTransaction::NoteRead(const Bytes& place) {
   if (!is_untimed_) read_.insert(place);
+  if (listed_reads_ != nullptr && RedisDataSpan().Contains(place)) listed_reads_->try_emplace(place, 0);
 }
 
 Status RedisTransaction::MayRead(const Bytes& row) const {
@@ -211,6 +221,10 @@ Result<std::optional<RedisRecord>> RedisTransaction::Decode(const Bytes& place, 
     if (record->ends_ms() <= PhysicalMs(start)) return std::optional<RedisRecord>();
     // Nobody else can see its own writes expire before its commit.
     if (relies && record->changed != start.value()) CommitBefore(record->ends_ms());
+  }
+  if (listed_reads_ != nullptr) {
+    if (const auto listed = listed_reads_->find(place); listed != listed_reads_->end())
+      listed->second = record->changed;
   }
   return std::optional(std::move(record).value());
 }
@@ -288,6 +302,21 @@ Result<std::map<Bytes, RedisRecord>> RedisTransaction::FindAll(const std::vector
   lookups_.hits += records.size();
   lookups_.misses += places.size() - records.size();
   return records;
+}
+
+Result<std::vector<Bytes>> RedisTransaction::FindChanged(const RedisVersions& versions) {
+  std::vector<Bytes> places;
+  if (versions.empty()) return places;
+  for (const auto& [place, changed] : versions) PushInSlices(places, place);
+  ORRERY_ASSIGN_OR_RETURN(auto found, FindAll(places, Need::kHeads));
+  const TrashOnExit free_found(trash_, found, places);
+  std::vector<Bytes> differing;
+  for (const auto& [place, changed] : versions) {
+    YieldAfterWork();
+    const auto record = found.find(place);
+    if ((record == found.end() ? 0 : record->second.changed) != changed) PushInSlices(differing, place);
+  }
+  return differing;
 }
 
 Status RedisTransaction::Vacate(const Bytes& place) {

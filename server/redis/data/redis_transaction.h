@@ -33,6 +33,23 @@ struct RedisMemberHint {
   Bytes member = {};  ///< For kNamed.
 };
 
+/// By place: RedisRecord::changed, or 0 for a key that was not there.
+using RedisVersions = std::map<Bytes, uint64_t>;
+
+/// The keys that some commands have really used.
+struct RedisKeyUse {
+  RedisVersions read = {};
+  std::set<Bytes> written = {};  ///< Places, also of writes that were undone.
+
+  /// Whether all places are those of records.
+  bool IsValid() const;
+  /// May yield.
+  void Clear() {
+    ClearInSlices(read);
+    ClearInSlices(written);
+  }
+};
+
 /// Stands for a client of another store, without whose permission a transaction does not commit.
 class RedisCommitGate {
  public:
@@ -90,6 +107,24 @@ class RedisTransaction {
    private:
     RedisTransaction& transaction_;
   };
+  /// While it lives, it adds the keys that are written to `keys`, and with `lists_reads` those that are looked up.
+  class KeyListing {
+   public:
+    /// `keys` outlives it; null lists nothing.
+    KeyListing(RedisTransaction& transaction, RedisKeyUse* keys, bool lists_reads) : transaction_(transaction) {
+      transaction_.listed_writes_ = keys == nullptr ? nullptr : &keys->written;
+      transaction_.listed_reads_ = keys == nullptr || !lists_reads ? nullptr : &keys->read;
+    }
+    ~KeyListing() {
+      transaction_.listed_writes_ = nullptr;
+      transaction_.listed_reads_ = nullptr;
+    }
+    KeyListing(const KeyListing&) = delete;
+    KeyListing& operator=(const KeyListing&) = delete;
+
+   private:
+    RedisTransaction& transaction_;
+  };
   /// Of the present command; null: it may do everything. Does not suspend.
   const Rights* limits() const { return limits_; }
 
@@ -104,6 +139,10 @@ class RedisTransaction {
   /// It may commit after keys and fields have expired that it found alive.
   void IgnoreExpiries() { ignores_expiries_ = true; }
 
+  /// As RedisStorageTransaction's. Does not suspend.
+  void AllowLaterSnapshot() {
+    if (is_untimed_) transaction_->AllowLaterSnapshot();
+  }
   /// Whether its snapshot is fixed. Does not suspend.
   bool begun() const { return transaction_ != nullptr; }
   /// Of its storage; may be null. Does not suspend.
@@ -126,6 +165,8 @@ class RedisTransaction {
   };
   /// Those that are there.
   Result<std::map<Bytes, RedisRecord>> FindAll(const std::vector<Bytes>& places, Need need = Need::kValues);
+  /// The places whose keys have another version by now.
+  Result<std::vector<Bytes>> FindChanged(const RedisVersions& versions);
   /// Before new rows are written there without a look at what was there: removes those that this transaction has made
   /// for the key, which would have the same incarnation.
   Status Vacate(const Bytes& place);
@@ -245,6 +286,8 @@ class RedisTransaction {
   bool lists_changes_ = false;
   std::vector<KeyValue> changes_;
   RecordTrace* trace_ = nullptr;
+  RedisVersions* listed_reads_ = nullptr;
+  std::set<Bytes>* listed_writes_ = nullptr;
   std::vector<RedisEvent> events_;
   std::vector<size_t> event_savepoints_;  ///< For each event: Save() when it was added.
   std::vector<RedisDigest> pushed_;

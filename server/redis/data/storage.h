@@ -62,6 +62,8 @@ class RedisStorageTransaction {
   /// For one that keeps losing to other processes: waits until it has these records for itself, which moves start().
   /// kConflict: it waited too long. Requires: it is the first call.
   virtual Status Reserve(const std::vector<Bytes>& /*places*/, Deadline /*deadline*/) { return Status::Ok(); }
+  /// For one that is untimed: the reads from now on need not see the same state as those before, only no earlier one.
+  virtual void AllowLaterSnapshot() {}
   /// nullopt: there is none.
   virtual Result<std::optional<Bytes>> Get(const Bytes& key, Deadline deadline) = 0;
   /// Those that exist.

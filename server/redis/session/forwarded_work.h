@@ -1,60 +1,36 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
-#include <optional>
-#include <span>
-#include <string>
 #include <vector>
 
-#include "server/redis/commands/command.h"
+#include "server/redis/commands/command_table.h"
+#include "server/redis/session/work.h"
 
-/// One transaction of a session as it travels to another store, and what comes back. Nothing suspends.
+/// Work as it travels to another store, and its outcome as it comes back. Nothing suspends.
 namespace orrery {
 
-/// Of the commands, and of their replies. Anything larger runs at the client's own store.
+/// Of the commands. Larger ones run at the client's own store.
 inline constexpr size_t kRedisForwardedBytesMax = size_t{1} << 20;
-inline constexpr size_t kRedisForwardedReplyBytesMax = size_t{256} << 10;
 
-struct RedisForwardedWork {
-  enum class Kind : uint8_t {
-    kTogether = 1,  ///< Commands that may share a transaction with those of other clients.
-    kAlone = 2,     ///< One attempt at one command.
-    kQueued = 3,    ///< EXEC.
-  };
-  Kind kind = Kind::kTogether;
-  uint32_t database = 0;
+/// `rights_revision`: Authority::Revision() of the sender; 0 if access control is off.
+Bytes EncodeRedisWork(const RedisWork& work, int protocol, uint64_t rights_revision);
+
+/// Owns what its work points to, except for the client's name.
+struct RedisReceivedWork {
+  RedisWork work;
   int protocol = 2;
-  uint64_t rights_revision = 0;  ///< Authority::Revision() of the sender; 0: access control is off.
-  Principal principal = {};
-  std::string client = {};  ///< For the audit log.
-  RedisPublisherStamp stamp = {};
-  bool has_waited = false;
-  Bytes position = {};
-  std::map<Bytes, uint64_t> watched = {};
-  std::vector<RespCommand> commands = {};
-
-  /// The bytes of all but `commands`, which AppendCommand adds.
-  Bytes EncodeHead() const;
-  static void AppendCommand(const RespCommand& words, Bytes& out);
-  /// kCorruption, also for another version.
-  static Result<RedisForwardedWork> Decode(ByteView bytes);
+  uint64_t rights_revision = 0;
+  std::vector<RedisOrder> orders;
+  RedisVersions watched;
 };
+/// False: it is malformed, of another version, or has an unknown command. `bytes` outlives `received`, which must not
+/// be moved afterwards.
+bool DecodeRedisWork(ByteView bytes, const RedisCommandTable& commands, RedisReceivedWork& received);
 
-struct RedisForwardedResult {
-  Status status;
-  bool needs_own_transaction = false;
-  bool goes_on = false;
-  std::optional<Duration> waits = {};
-  ByteView position = {};
-  uint64_t hits = 0;
-  uint64_t misses = 0;
-  std::vector<ByteView> failed = {};  ///< The names of the commands that were answered with an error.
-  ByteView reply = {};
-
-  Bytes Encode() const;
-  /// kCorruption. The views point into `bytes`.
-  static Result<RedisForwardedResult> Decode(ByteView bytes);
-};
+/// It carries the reply from byte `sent` on; the earlier bytes have gone in parts. Requires: kEnded or kRunAlone.
+Bytes EncodeRedisOutcome(const RedisOutcome& outcome, const RespWriter& reply, size_t sent);
+/// Completes the reply, whose parts have been appended from `begin` on. Its status is kUnknownOutcome if `bytes` is
+/// malformed. May yield.
+RedisOutcome DecodeRedisOutcome(ByteView bytes, const RedisCommandTable& commands, RespWriter& reply, size_t begin);
 
 }  // namespace orrery

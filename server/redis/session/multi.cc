@@ -71,7 +71,7 @@ bool RedisCommandSession::Watch(const Order& order, RespWriter& reply) {
     reply.Error("ERR too many keys are watched");
     return true;
   }
-  std::vector<Bytes> places = PlacesOf({&order, 1});
+  std::vector<Bytes> places = RedisPlacesOf({&order, 1}, choices_.database);
   std::map<Bytes, RedisRecord> found;
   const TrashOnExit free_keys(trash_, places, found);
   const size_t bytes_max = watched_bytes_ + BytesOf(order.words) + places.size() * kRedisRowOverheadBytes;
@@ -80,9 +80,7 @@ bool RedisCommandSession::Watch(const Order& order, RespWriter& reply) {
     ORRERY_ASSIGN_OR_RETURN(found, transaction.FindAll(places, RedisTransaction::Need::kHeads));
     return Status::Ok();
   };
-  const std::optional<Status> untimed = service_.ReadUntimed(find);
-  const Status read = untimed ? *untimed : service_.Atomically({}, find);
-  if (!read.ok()) {
+  if (const Status read = service_.Read(find); !read.ok()) {
     reply.Error(RedisErrorWords(read));
     return true;
   }
@@ -124,19 +122,6 @@ bool RedisCommandSession::Quit(const Order&, RespWriter& reply) {
   return false;
 }
 
-Result<bool> RedisCommandSession::WatchedChanged(RedisTransaction& transaction) const {
-  std::vector<Bytes> places;
-  for (const auto& [place, changed] : watched_) PushInSlices(places, place);
-  if (places.empty()) return false;
-  ORRERY_ASSIGN_OR_RETURN(auto found, transaction.FindAll(places, RedisTransaction::Need::kHeads));
-  const TrashOnExit free_found(transaction.trash(), found, places);
-  return std::any_of(watched_.begin(), watched_.end(), [&found](const auto& watched) {
-    YieldAfterWork();
-    const auto record = found.find(watched.first);
-    return (record == found.end() ? 0 : record->second.changed) != watched.second;
-  });
-}
-
 bool RedisCommandSession::Exec(const Order&, RespWriter& reply) {
   if (!queued_) {
     reply.Error("ERR EXEC without MULTI");
@@ -148,8 +133,8 @@ bool RedisCommandSession::Exec(const Order&, RespWriter& reply) {
     return true;
   }
   const size_t begin = reply.size();
-  Track(queued_->orders, reply);
-  const Status status = RunQueued(reply);
+  const Status status =
+      Transact({.kind = RedisWork::Kind::kQueued, .orders = queued_->orders, .watched = &watched_}, reply).status;
   Forget();
   if (!status.ok()) {
     reply.ReturnTo(begin);

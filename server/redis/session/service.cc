@@ -25,6 +25,7 @@
 #include "server/redis/lua/scripts.h"
 #include "server/redis/session/all_commands.h"
 #include "server/redis/session/change_follower.h"
+#include "server/redis/session/forwarding.h"
 #include "server/redis/session/redelivery.h"
 #include "server/redis/session/session.h"
 #include "server/redis/session/sweeper.h"
@@ -96,9 +97,8 @@ Status RedisService::Open() {
   options.connection.ahead_total_bytes_max = parts_.input_bytes_max;
   ORRERY_ASSIGN_OR_RETURN(door_, RedisDoor::Open(parts_.runtime, parts_.address, make_session, options));
   if (RedisCoordination* stores = parts_.coordination; stores != nullptr) {
-    forward_server_ =
-        std::make_unique<RedisForwardServer>(parts_.runtime, stores->server, stores->forwarded,
-                                             std::bind_front(&RedisCommandSession::RunForwarded, std::ref(*this)));
+    forward_server_ = std::make_unique<RedisForwardServer>(parts_.runtime, stores->server, stores->forwarded,
+                                                           std::bind_front(&RunForwardedRedisWork, std::ref(*this)));
   }
   if (sweeper_ != nullptr) sweeper_->Start();
   shared_.events->Refresh();
@@ -129,10 +129,6 @@ Status RedisService::CheckHasFeed() const {
 
 void RedisService::CountCommand(std::string_view name, Duration took) {
   monitor_->requests.Of(name).Add(took);
-}
-
-void RedisService::CountError(std::string_view name) {
-  ++monitor_->requests.Of(name).errors;
 }
 
 void RedisService::LogIfSlow(std::string_view name, const StageTimes& stages) {
@@ -176,6 +172,11 @@ std::optional<Status> RedisService::ReadUntimed(FunctionRef<Status(RedisTransact
   transaction.Release();
   if (status.code() == StatusCode::kNotLeader || status.code() == StatusCode::kConflict) return std::nullopt;
   return status;
+}
+
+Status RedisService::Read(FunctionRef<Status(RedisTransaction&)> body) {
+  const std::optional<Status> untimed = ReadUntimed(body);
+  return untimed ? *untimed : Atomically({}, body);
 }
 
 Status RedisService::Attempt(RedisTransaction& transaction, FunctionRef<Status(RedisTransaction&)> body) {

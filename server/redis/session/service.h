@@ -47,6 +47,8 @@ class RedisService {
     std::function<bool()> has_version_3 = {};
     /// Whether the cluster's version has change feeds. Empty: yes.
     std::function<bool()> has_feed = {};
+    /// Whether all stores take the replies to forwarded commands in parts. Empty: yes.
+    std::function<bool()> has_reply_parts = {};
     /// As RedisShared's.
     std::function<bool()> knows_version = {};
     bool refuses_cluster = false;  ///< As RedisShared's.
@@ -73,7 +75,7 @@ class RedisService {
   /// Writes the sweeper's counters and the memory of commands. Does not suspend.
   void WriteMetrics(MetricsText& text) const;
 
-  // For sessions.
+  // For sessions and the executor.
 
   /// Runs `body` in a transaction and commits that; again, as long as it meets others. `turns`: places that it writes
   /// to. Suspends. Errors: those of `body`; kTimeout and kConflict: it had no effect; kUnknownOutcome.
@@ -86,6 +88,8 @@ class RedisService {
                     FunctionRef<void()> committed, FunctionRef<bool(const Status&)> may_retry);
   /// Runs `body`, which only reads, without a timestamp. Nothing: it needs one. Suspends only for the disk.
   std::optional<Status> ReadUntimed(FunctionRef<Status(RedisTransaction&)> body);
+  /// The same, with a timestamp if it needs one. Suspends. Errors as of Atomically.
+  Status Read(FunctionRef<Status(RedisTransaction&)> body);
   /// Which jobs may share a transaction. No other command should wait for a script.
   enum class Lane : uint8_t { kReads, kWrites, kScripts };
   /// As RedisBatches::Run. `region`: led by this store, and home of all its keys; invalid otherwise.
@@ -98,6 +102,7 @@ class RedisService {
   RedisChangeFollower& changes() { return *changes_; }
   /// A Redis error that says what to do. Does not suspend.
   Status CheckHasFeed() const;
+  bool HasReplyParts() const { return !parts_.has_reply_parts || parts_.has_reply_parts(); }
   bool IsLimited(const Bytes& place) const { return parts_.is_limited && parts_.is_limited(place); }
   RedisStorage& storage() { return *parts_.storage; }
   /// Null: no other process serves the same data.
@@ -112,7 +117,6 @@ class RedisService {
   RedisRedelivery* redelivery() { return redelivery_.get(); }
   /// Counts a command that has been answered.
   void CountCommand(std::string_view name, Duration took);
-  void CountError(std::string_view name);
   /// Logs it if it was slow.
   void LogIfSlow(std::string_view name, const StageTimes& stages);
 

@@ -12,13 +12,17 @@
 #include "runtime/fiber/fiber.h"
 #include "runtime/fiber/stage_times.h"
 #include "runtime/log.h"
+#include "runtime/network.h"
 #include "runtime/runtime.h"
 #include "server/redis/commands/admin/monitor.h"
 #include "server/redis/commands/arguments.h"
 #include "server/redis/commands/long_reply.h"
+#include "server/redis/commands/permissions.h"
 #include "server/redis/commands/subcommands.h"
 #include "server/redis/data/access.h"
 #include "server/redis/data/large_containers.h"
+#include "server/redis/session/authorization.h"
+#include "server/redis/session/forwarding.h"
 #include "server/redis/session/service.h"
 
 namespace orrery {
@@ -64,11 +68,11 @@ const RedisCommandSession::ControlEntry RedisCommandSession::kControls[] = {
 
 RedisCommandSession::RedisCommandSession(RedisService& service)
     : service_(service),
-      counts_(service.shared().counts),
-      number_(service.client_numbers_base() + ++counts_.connections),
+      shared_(service.shared()),
+      number_(service.client_numbers_base() + ++shared_.counts.connections),
       kept_(service.shared().memory),
       connected_(service.runtime().clock.Now()) {
-  ++counts_.connected;
+  ++shared_.counts.connected;
   choices_ = FirstChoices();
   if (service.redelivery() != nullptr) consumer_.emplace(*service.redelivery());
 }
@@ -80,15 +84,38 @@ void RedisCommandSession::Close() {
 
 RedisCommandSession::~RedisCommandSession() {
   const NoSuspendScope at_once("a session is destroyed");
-  if (run_ != nullptr) return;
   LeaveAll();
-  service_.shared().peers.erase(number_);
-  --counts_.connected;
+  shared_.peers.erase(number_);
+  --shared_.counts.connected;
+}
+
+RedisChoices RedisCommandSession::FirstChoices() const {
+  // A configured password is required of certificate holders too, as it is without access control.
+  if (!shared_.password.empty()) return {};
+  if (shared_.authority == nullptr) return {.authenticated = true};
+  return {.authenticated = certified_.has_value(), .principal = certified_.value_or(Principal())};
+}
+
+void RedisCommandSession::OnCertificate(const PeerIdentity& holder) {
+  certified_ = Principal{.user = holder.user, .is_store = holder.store.valid()};
+  choices_ = FirstChoices();
+}
+
+bool RedisCommandSession::MayReceive(const RedisDisclosure& disclosure) const {
+  const Authority* authority = shared_.authority;
+  const bool reveals = disclosure.channel != nullptr || disclosure.place != nullptr || disclosure.shows_commands;
+  if (authority == nullptr || !reveals) return true;
+  const Result<std::shared_ptr<const Rights>> rights = authority->RightsOf(choices_.principal);
+  if (!rights.ok() || (disclosure.shows_commands && !CheckOwnsRedisData(**rights).ok())) return false;
+  if (disclosure.channel != nullptr && !(*rights)->AllowsKey(kRedisChannels, *disclosure.channel, kMayRead))
+    return false;
+  return disclosure.place == nullptr || CheckRedisRow(**rights, *disclosure.place, kMayRead).ok();
 }
 
 const RedisCommand* RedisCommandSession::Check(const RespCommand& words, RespWriter& reply) {
   constexpr size_t kToldBytes = 128;
-  const RedisCommand* command = service_.shared().commands.Find(ToLower(words.front()));
+  const size_t begin = reply.size();
+  const RedisCommand* command = shared_.commands.Find(ToLower(words.front()));
   if (command == nullptr) {
     Bytes told = "ERR unknown command '" + EchoedWord(words.front()) + "', with args beginning with: ";
     for (size_t i = 1; i < words.size() && told.size() < 2 * kToldBytes; ++i) {
@@ -98,26 +125,27 @@ const RedisCommand* RedisCommandSession::Check(const RespCommand& words, RespWri
   } else if (!command->TakesWords(words.size())) {
     reply.Error(RedisWrongCount(*command).message());
   } else if (!choices_.authenticated && (command->flags & kRedisNoAuth) == 0) {
-    AuditRefusal(*command, words, AccessDenied("the client has not authenticated"));
+    AuditRedisRefusal(shared_, *command, words, AccessDenied("the client has not authenticated"), peer_->address);
     reply.Error("NOAUTH Authentication required.");
   } else {
     return command;
   }
+  CountError(command, reply, begin, true);
   return nullptr;
 }
 
 bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient& client, RespWriter& reply) {
-  RedisShared& shared = service_.shared();
-  shared.counts.commands += commands.size();
-  shared.monitor->CountInThisSecond(commands.size());
+  shared_.counts.commands += commands.size();
+  shared_.monitor->CountInThisSecond(commands.size());
   if (client_ == nullptr) {
     client_ = &client;
-    peer_ = &shared.peers[number_];
+    peer_ = &shared_.peers[number_];
     *peer_ = {.address = client.Name(),
               .choices = &choices_,
               .connection = &client,
               .subscriptions = &subscriptions_,
               .connected = connected_};
+    stamp_.publisher = service_.PublisherOf(number_);
   }
   arrived_ = client.received_at();
   bool goes_on = true;
@@ -125,6 +153,7 @@ bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient&
     if (together_.empty()) return true;
     const bool stays = AnswerInReplyMode(reply, [this](RespWriter& to) { return ExecuteTogether(together_, to); });
     together_.clear();
+    trash_.Free();
     return stays;
   };
   for (RespCommand& words : commands) {
@@ -134,7 +163,7 @@ bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient&
     const bool joins = shares != nullptr && (together_.empty() || ((together_.front().command->flags ^ shares->flags) &
                                                                    (kRedisWrites | kRedisScript)) == 0);
     if (!joins && !execute_together()) return false;
-    if (shared.channels.is_monitored()) ShowToMonitors(words);
+    if (shared_.channels.is_monitored()) ShowToMonitors(words);
     if (shares != nullptr) {
       together_.push_back({.command = shares, .words = std::move(words), .is_tracked = IsTracked(*shares)});
       continue;
@@ -150,6 +179,7 @@ bool RedisCommandSession::Answer(std::vector<RespCommand> commands, RedisClient&
 }
 
 bool RedisCommandSession::AnswerInReplyMode(RespWriter& reply, FunctionRef<bool(RespWriter&)> answer) {
+  if (!client_->EndAnswer()) return false;
   if (choices_.replies == RedisReplies::kOn) return answer(reply);
   if (choices_.replies == RedisReplies::kSkipNext) choices_.replies = RedisReplies::kSkipThis;
   RespWriter unsent;
@@ -174,7 +204,7 @@ void RedisCommandSession::NoteCommand(const Order& order) {
 
 void RedisCommandSession::ConfirmPopBefore(const RespCommand& words) {
   if (!consumer_ || !consumer_->unconfirmed()) return;
-  const RedisCommand* command = service_.shared().commands.Find(ToLower(words.front()));
+  const RedisCommand* command = shared_.commands.Find(ToLower(words.front()));
   if (command == nullptr || ConsumerFor(*command) == nullptr) consumer_->Confirm();
 }
 
@@ -187,7 +217,7 @@ const RedisCommand* RedisCommandSession::FindSharing(const RespCommand& words, c
   constexpr size_t kBytesMax = size_t{64} << 10;
   if (queued_ || !choices_.authenticated || OnlyListens(reply) || words.size() > kWordsMax) return nullptr;
   if (choices_.replies == RedisReplies::kSkipNext) return nullptr;
-  const RedisCommand* command = service_.shared().commands.Find(ToLower(words.front()));
+  const RedisCommand* command = shared_.commands.Find(ToLower(words.front()));
   const bool shares = command != nullptr && SharesTransactions(*command) && command->TakesWords(words.size());
   if (shares && (command->flags & kRedisPops) != 0 && words.size() > 2) return nullptr;
   return shares && BytesOf(words) <= kBytesMax ? command : nullptr;
@@ -197,30 +227,65 @@ bool RedisCommandSession::ExecuteTogether(std::span<const Order> orders, RespWri
   NoteCommand(orders.back());
   const size_t begin = reply.size();
   const StageTimes stages(service_.runtime().scheduler);
-  Track(orders, reply);
-  large_reply_ = LargeReply::kDefer;
-  const Status status = RunTogether(orders, reply);
-  large_reply_ = LargeReply::kKeep;
-  const bool deferred = status.code() == kRedisDeferred;
-  const bool lacks_room = deferred && !needs_own_transaction_;
-  for (size_t i = 0; deferred && i < orders.size(); ++i) {
-    // Or all deferred clients would read their large values at once.
-    if (lacks_room) large_reply_ = LargeReply::kDefer;
-    if (!client_->SendPart() || !Execute(orders[i], reply)) return false;
+  const RedisOutcome outcome = Transact({.kind = RedisWork::Kind::kTogether, .orders = orders}, reply);
+  for (size_t i = 0; outcome.verdict != RedisOutcome::Verdict::kEnded && i < orders.size(); ++i) {
+    // Without waiting for room first, all deferred clients would read their large values at once.
+    const bool lacks_room = outcome.verdict == RedisOutcome::Verdict::kLacksRoom;
+    if (!client_->EndAnswer() || !client_->SendPart() || !Execute(orders[i], reply, lacks_room)) return false;
   }
   for (const Order& order : orders) service_.CountCommand(order.command->name, stages.total());
   service_.LogIfSlow(orders.front().command->name, stages);
-  service_.shared().monitor->RecordIfSlow(*orders.front().command, orders.front().words, stages.total(), *peer_);
-  if (deferred) return true;
-  if (!status.ok()) {
-    reply.ReturnTo(begin);
-    for (const Order& order : orders) {
-      service_.CountError(order.command->name);
-      reply.Error(RedisErrorWords(status));
-    }
-    return true;
+  shared_.monitor->RecordIfSlow(*orders.front().command, orders.front().words, stages.total(), *peer_);
+  if (outcome.status.ok()) return true;
+  reply.ReturnTo(begin);
+  for (const Order& order : orders) Fail(order, outcome.status, reply.size(), reply);
+  return true;
+}
+
+RedisOutcome RedisCommandSession::Transact(RedisWork work, RespWriter& reply) {
+  ++stamp_.transaction;
+  work.choices = choices_;
+  work.stamp = stamp_;
+  work.client_name = peer_->address;
+  work.lists_keys = shared_.tracking.ModeOf(number_) != nullptr;
+  work.client = number_;
+  work.arrived = arrived_;
+  std::vector<Bytes> declared;
+  const TrashOnExit free_declared(trash_, declared);
+  if (work.lists_keys) {
+    peer_->protocol = reply.protocol();
+    declared = TrackDeclared(work);
   }
-  for (const RedisCommand* command : failed_) service_.CountError(command->name);
+  RedisOutcome outcome = ExecuteRedisWork(service_, work, *this, reply);
+  if (outcome.choices) choices_ = *std::move(outcome.choices);
+  if (work.lists_keys) {
+    shared_.tracking.ReviewRights(number_);
+    TrackUsed(outcome.keys, declared);
+  }
+  if (!outcome.status.ok()) return outcome;
+  shared_.counts.hits += outcome.lookups.hits;
+  shared_.counts.misses += outcome.lookups.misses;
+  for (const auto& [command, kind] : outcome.failed) {
+    shared_.monitor->CountError(command->name, kind, kind == "NOPERM");
+    YieldAfterWork();
+  }
+  return outcome;
+}
+
+std::optional<RedisOutcome> RedisCommandSession::RunElsewhere(const RedisWork& work, const RedisHome& home,
+                                                              RespWriter& reply) {
+  return ForwardRedisWork(service_, work, home, *this, reply);
+}
+
+bool RedisCommandSession::ReplyFits(const RedisWork& work) {
+  return work.has_room || work.kind == RedisWork::Kind::kQueued ||
+         client_->ReplyFits(work.kind == RedisWork::Kind::kAlone);
+}
+
+bool RedisCommandSession::CountError(const RedisCommand* command, const RespWriter& reply, size_t begin,
+                                     bool is_rejected) {
+  if (reply.size() <= begin || reply.PieceAt(begin).front() != '-') return false;
+  shared_.monitor->CountError(command == nullptr ? "" : command->name, reply.PieceAt(begin), is_rejected);
   return true;
 }
 
@@ -235,105 +300,116 @@ bool RedisCommandSession::Answer(RespCommand words, RespWriter& reply) {
   const TrashOnExit free_words(trash_, order.words);
   const StageTimes stages(service_.runtime().scheduler);
   NoteCommand(order);
-  const bool goes_on = Dispatch(order, reply);
+  const size_t begin = reply.size();
+  const bool is_admitted = Admit(order, reply);
+  const bool goes_on = !is_admitted || Dispatch(order, reply);
   peer_->queued = queued_ ? std::optional(queued_->orders.size()) : std::nullopt;
   peer_->kept_bytes = kept_.bytes();
-  service_.CountCommand(command->name, stages.total());
+  if (is_admitted || !CountError(command, reply, begin, true)) service_.CountCommand(command->name, stages.total());
   peer_->waiter = nullptr;
   if ((command->flags & kRedisBlocks) != 0) return goes_on;
   service_.LogIfSlow(command->name, stages);
-  service_.shared().monitor->RecordIfSlow(*command, order.words, stages.total(), *peer_);
+  shared_.monitor->RecordIfSlow(*command, order.words, stages.total(), *peer_);
   return goes_on;
+}
+
+bool RedisCommandSession::Admit(const Order& order, RespWriter& reply) {
+  const RedisCommand& command = *order.command;
+  if (!MaySay(order, reply)) return false;
+  // It would leave a hole in the reply of EXEC.
+  const bool mutes = command.name == "client" && IsWord(order.words[1], "REPLY") &&
+                     (IsWord(order.words.back(), "OFF") || IsWord(order.words.back(), "SKIP"));
+  if (mutes && RefuseWithinMulti(reply)) return false;
+  if ((command.flags & kRedisControl) == 0) return true;
+  const Status refused = AuthorizeRedisOrder(shared_, order, choices_).status();
+  if (refused.ok()) return true;
+  if (IsAccessDenied(refused)) AuditRedisRefusal(shared_, command, order.words, refused, peer_->address);
+  if (queued_) queued_->broken = true;
+  if (command.name == "exec" || command.name == "discard") Forget();
+  reply.Error(RedisErrorWords(refused));
+  return false;
 }
 
 bool RedisCommandSession::Dispatch(Order& order, RespWriter& reply) {
   const RedisCommand* const command = order.command;
-  if (!MaySay(order, reply)) return true;
-  if ((command->flags & kRedisControl) != 0) {
-    if (const Status refused = Authorize(order, choices_).status(); !refused.ok()) {
-      if (IsAccessDenied(refused)) AuditRefusal(*command, order.words, refused);
-      if (queued_) queued_->broken = true;
-      if (command->name == "exec" || command->name == "discard") Forget();
-      reply.Error(RedisErrorWords(refused));
-      return true;
-    }
-    const auto* control = std::find_if(std::begin(kControls), std::end(kControls),
-                                       [&](const ControlEntry& entry) { return entry.name == command->name; });
+  const bool is_control = (command->flags & kRedisControl) != 0;
+  if (!is_control && !queued_) return Execute(order, reply);
+  const size_t begin = reply.size();
+  bool goes_on = true;
+  if (is_control) {
+    const auto* control = std::ranges::find(kControls, command->name, &ControlEntry::name);
     ORRERY_ASSERT(control != std::end(kControls));
-    return (this->*control->run)(order, reply);
-  }
-  // It would leave a hole in the reply of EXEC.
-  const bool mutes = command->name == "client" && IsWord(order.words[1], "REPLY") &&
-                     (IsWord(order.words.back(), "OFF") || IsWord(order.words.back(), "SKIP"));
-  if (mutes && RefuseWithinMulti(reply)) return true;
-  if (queued_) {
+    goes_on = (this->*control->run)(order, reply);
+  } else {
     Queue(std::move(order), reply);
-    return true;
   }
-  Track({&order, 1}, reply);
-  return Execute(order, reply);
+  CountError(command, reply, begin, !is_control);
+  return goes_on;
 }
 
-bool RedisCommandSession::Fail(const Status& why, const RedisOutlet& outlet, size_t begin, RespWriter& reply) {
-  if (outlet.begun()) {
-    // The client would take an error for one of the members that it was promised.
-    ORRERY_PROBE(service_.runtime().probes, "redis.reply_cut");
-    ORRERY_LOG(service_.runtime().log, LogLevel::kWarn, "redis", "{}: a long reply was truncated: {}", client_->Name(),
-               why.ToString());
-    return false;
-  }
+bool RedisCommandSession::Fail(const Order& order, const Status& why, size_t begin, RespWriter& reply) {
   reply.ReturnTo(begin);
   reply.Error(RedisErrorWords(why));
+  CountError(order.command, reply, begin, IsAccessDenied(why));
   return true;
 }
 
-Status RedisCommandSession::RunWithinReplyLimit(size_t& begin, RespWriter& reply, FunctionRef<Status()> run) {
-  const bool was_deferred = std::exchange(large_reply_, LargeReply::kDeferBesideOthers) == LargeReply::kDefer;
-  Status status = was_deferred ? Status(kRedisDeferred, "the reply has to wait for memory") : run();
-  large_reply_ = LargeReply::kKeep;
-  if (status.code() != kRedisDeferred) return status;
-  reply.ReturnTo(begin);
-  begin = 0;
-  if (!client_->SendPart()) return Status(StatusCode::kClosed, "the client disconnected");
-  client_->WithReplyRoom([&] { status = run(); });
-  return status;
-}
-
 /// One command alone. Some are run several times: as long as there is more to do, or until there is something to tell.
-bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
+bool RedisCommandSession::Execute(const Order& order, RespWriter& reply, bool lacks_room) {
   size_t begin = reply.size();
   const bool writes = (order.command->flags & kRedisWrites) != 0;
-  MemoryAccount::Charge waiting(service_.shared().memory);
+  MemoryAccount::Charge waiting(shared_.memory);
   std::optional<RedisWaits::Waiter> waiter;
   if ((order.command->flags & kRedisBlocks) != 0) {
-    std::vector<Bytes> places = PlacesOf({&order, 1});
+    std::vector<Bytes> places = RedisPlacesOf({&order, 1}, choices_.database);
     const TrashOnExit free_places(trash_, places);
     if (const Status room = waiting.Set(BytesOf(order.words) + places.size() * kAwaitedKeyBytes); !room.ok()) {
-      reply.Error(RedisMemoryError(room).message());
-      return true;
+      return Fail(order, RedisMemoryError(room), begin, reply);
     }
     // BLMOVE and BRPOPLPUSH do not wait for their destination, and must not take a wakeup from those who do.
     const size_t awaited = (order.command->flags & kRedisPushes) != 0 ? 1 : places.size();
-    waiter.emplace(service_.shared().waits, std::span(places).first(awaited), AwaitedType(*order.command),
+    waiter.emplace(shared_.waits, std::span(places).first(awaited), AwaitedType(*order.command),
                    AwaitedGroup(*order.command, order.words));
     peer_->waiter = &*waiter;
   }
   std::optional<Deadline> gives_up;
-  Attempt attempt;
-  RedisOutlet outlet(service_.runtime(), *client_);
+  RedisOutlet outlet(service_.runtime(), client_);
+  RedisWork work{.kind = RedisWork::Kind::kAlone, .orders = {&order, 1}, .consumer = ConsumerFor(*order.command)};
+  const RedisProgress& progress = work.progress;
   while (true) {
     reply.ReturnTo(begin);
     if (waiter) waiter->notified = false;
-    const Status status = RunWithinReplyLimit(begin, reply, [&] { return RunAlone(order, reply, attempt, outlet); });
-    if (RedisPopConsumer* consumer = ConsumerFor(*order.command); consumer != nullptr) consumer->EndPop(status);
-    if (!status.ok()) service_.CountError(order.command->name);
-    if (!status.ok()) return Fail(status, outlet, begin, reply);
-    ORRERY_ASSERT(!outlet.begun() || (!attempt.goes_on && !attempt.waits));
-    if (attempt.goes_on) continue;
-    if (!attempt.waits) return true;
+    RedisOutcome outcome{.verdict = RedisOutcome::Verdict::kLacksRoom};
+    work.has_room = false;
+    work.outlet = choices_.replies == RedisReplies::kOn ? &outlet : nullptr;
+    if (!std::exchange(lacks_room, false)) outcome = Transact(work, reply);
+    if (outcome.verdict == RedisOutcome::Verdict::kLacksRoom) {
+      begin = 0;
+      work.has_room = true;
+      work.outlet = nullptr;  // Others wait while it has the room, so it must not wait for its client.
+      outcome = {.status = {StatusCode::kClosed, "the client disconnected"}};
+      if (client_->EndAnswer() && client_->SendPart()) {
+        client_->WithReplyRoom([&] { outcome = Transact(work, reply); });
+      }
+    }
+    ORRERY_ASSERT(outcome.verdict == RedisOutcome::Verdict::kEnded);
+    if (work.consumer != nullptr) work.consumer->EndPop(outcome.status);
+    if (!outcome.status.ok() && outlet.begun()) {
+      // The client would take an error for one of the members that it was promised.
+      ORRERY_PROBE(service_.runtime().probes, "redis.reply_cut");
+      ORRERY_LOG(service_.runtime().log, LogLevel::kWarn, "redis", "{}: a long reply was truncated: {}", peer_->address,
+                 outcome.status.ToString());
+      return false;
+    }
+    if (!outcome.status.ok()) return Fail(order, outcome.status, begin, reply);
+    work.progress = std::move(outcome.progress);
+    ORRERY_ASSERT(!outlet.begun() || (!progress.goes_on && !progress.waits));
+    if (progress.goes_on) continue;
+    if (!progress.waits) return true;
     const Instant now = service_.runtime().clock.Now();
-    if (!gives_up) gives_up = *attempt.waits == Duration(0) ? Deadline::Never() : Deadline::After(now, *attempt.waits);
-    if (waiter->unblocked) return waiter->unblocked->ok() || Fail(*waiter->unblocked, outlet, begin, reply);
+    if (!gives_up)
+      gives_up = *progress.waits == Duration(0) ? Deadline::Never() : Deadline::After(now, *progress.waits);
+    if (waiter->unblocked) return waiter->unblocked->ok() || Fail(order, *waiter->unblocked, begin, reply);
     if (gives_up->PassedAt(now)) return true;
     reply.ReturnTo(begin);  // It is said once there is no more time, or something else.
     // Who takes nothing away (XREAD) may be served by what leaves the first one waiting.
@@ -341,14 +417,13 @@ bool RedisCommandSession::Execute(const Order& order, RespWriter& reply) {
     const Deadline look = gives_up->Earlier(Deadline::After(now, waiter->truncated() ? kTruncatedLooks : pause));
     service_.FollowPushes();
     const auto notified = [&waiter] { return waiter->notified; };
-    ++service_.shared().counts.blocked;
+    ++shared_.counts.blocked;
     const bool stays = client_->WaitFor(waiter->changed, notified, look);
-    --service_.shared().counts.blocked;
+    --shared_.counts.blocked;
     if (!stays) return false;
     // A client that had left during a stall would be noticed by now.
     if (service_.stalls() != nullptr && !service_.stalls()->IsSettling()) arrived_ = service_.runtime().clock.Now();
     begin = reply.size();
-    Track({&order, 1}, reply);  // Invalidations have gone out while it waited, ahead of its reply.
   }
 }
 

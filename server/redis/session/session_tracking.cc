@@ -1,6 +1,7 @@
 // Which keys a session's client may cache.
 
-#include "server/redis/commands/arguments.h"
+#include "runtime/base/probe.h"
+#include "runtime/runtime.h"
 #include "server/redis/session/change_follower.h"
 #include "server/redis/session/service.h"
 #include "server/redis/session/session.h"
@@ -8,7 +9,7 @@
 namespace orrery {
 
 bool RedisCommandSession::IsTracked(const RedisCommand& command) {
-  RedisTrackingMode* const mode = service_.shared().tracking.ModeOf(number_);
+  RedisTrackingMode* const mode = shared_.tracking.ModeOf(number_);
   if (mode == nullptr) return false;
   const bool is_in_transaction =
       queued_ ? command.name != "exec" && command.name != "discard" : command.name == "multi";
@@ -17,30 +18,43 @@ bool RedisCommandSession::IsTracked(const RedisCommand& command) {
   return has_chosen == (mode->reads == RedisTrackingMode::Reads::kOptIn);
 }
 
-void RedisCommandSession::Track(std::span<const Order> orders, const RespWriter& reply) {
-  RedisTracking& tracking = service_.shared().tracking;
-  const RedisTrackingMode* const mode = tracking.ModeOf(number_);
-  if (mode == nullptr) return;
-  peer_->protocol = reply.protocol();
-  uint32_t database = choices_.database;
-  std::vector<Bytes> read;
-  const TrashOnExit free_read(trash_, read);
-  for (const Order& order : orders) {
+/// A script may read other keys than it declares, so its keys are left to TrackUsed.
+std::vector<Bytes> RedisCommandSession::TrackDeclared(const RedisWork& work) {
+  std::vector<Bytes> places;
+  for (const Order& order : work.orders) {
     YieldAfterWork();
-    const uint32_t flags = order.command->flags;
-    if (order.command->name == "select") {
-      const int64_t chosen = ParseInteger(order.words[1]).value_or(-1);
-      if (chosen >= 0 && chosen < kRedisDatabases) database = static_cast<uint32_t>(chosen);
-    }
-    const bool writes = (flags & kRedisWrites) != 0;
-    const bool reads = (flags & kRedisScript) != 0 || !writes;
-    for (const size_t key : order.command->KeysIn(order.words)) {
-      Bytes place = RedisPlace(database, order.words[key]);
-      if (writes && !mode->skips_own_writes) tracking.OnOwnWrite(number_, place);
-      if (reads && order.is_tracked) PushInSlices(read, std::move(place));
-    }
+    if (!order.IsCachedRead() || (order.command->flags & kRedisScript) != 0) continue;
+    for (Bytes& place : RedisPlacesOf({&order, 1}, work.choices.database)) PushInSlices(places, std::move(place));
   }
-  service_.changes().Track(number_, read);
+  service_.changes().Track(number_, places);
+  return places;
+}
+
+void RedisCommandSession::TrackUsed(RedisKeyUse& keys, std::span<const Bytes> declared) {
+  const RedisTrackingMode* const mode = shared_.tracking.ModeOf(number_);
+  if (mode == nullptr || mode->broadcasts) ClearInSlices(keys.read);
+  for (const Bytes& place : declared) {
+    keys.read.erase(place);
+    YieldAfterWork(WorkOfBytes(place.size()));
+  }
+  if (!keys.read.empty()) {
+    ORRERY_PROBE(service_.runtime().probes, "redis.tracking.undeclared_read");
+    std::vector<Bytes> stale;
+    const TrashOnExit free_stale(trash_, stale);
+    for (const auto& [place, changed] : keys.read) PushInSlices(stale, place);
+    service_.changes().Track(number_, stale);
+    // Nobody announces a change between the read and the registration. If this fails, all keys count as changed.
+    const auto compare = [&](RedisTransaction& transaction) -> Status {
+      ORRERY_ASSIGN_OR_RETURN(std::vector<Bytes> changed, transaction.FindChanged(keys.read));
+      stale.swap(changed);
+      ClearInSlices(changed);
+      return Status::Ok();
+    };
+    service_.Read(compare).IgnoreError();
+    for (const Bytes& place : stale) shared_.tracking.Invalidate(place);
+  }
+  for (const Bytes& place : keys.written) shared_.tracking.OnOwnWrite(number_, place);
+  keys.Clear();
 }
 
 }  // namespace orrery

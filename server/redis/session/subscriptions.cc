@@ -4,6 +4,7 @@
 #include "server/redis/commands/admin/monitor.h"
 #include "server/redis/commands/arguments.h"
 #include "server/redis/data/large_containers.h"
+#include "server/redis/session/authorization.h"
 #include "server/redis/session/change_follower.h"
 #include "server/redis/session/service.h"
 #include "server/redis/session/session.h"
@@ -78,18 +79,17 @@ bool RedisCommandSession::RefuseWithinMulti(RespWriter& reply) {
 
 bool RedisCommandSession::Monitor(const Order& order, RespWriter& reply) {
   if (RefuseWithinMulti(reply)) return true;
-  if (service_.shared().authority != nullptr) AuditChange(order, choices_.principal);
+  AuditRedisChange(shared_, order, choices_.principal, peer_->address);
   Join(RedisTopic::kMonitor, "");
   reply.Ok();
   return true;
 }
 
 void RedisCommandSession::ShowToMonitors(const RespCommand& words) {
-  RedisShared& shared = service_.shared();
-  const RedisCommand* const command = shared.commands.Find(ToLower(words.front()));
+  const RedisCommand* const command = shared_.commands.Find(ToLower(words.front()));
   if (command == nullptr || !choices_.authenticated) return;  // It may be a misspelled AUTH.
   if (command->name == "reset" && !subscriptions_[RedisTopic::kMonitor].empty()) return;  // It expects its reply.
-  shared.channels.Tell(shared.monitor->DescribeCommand(*command, words, choices_.database, peer_->address));
+  shared_.channels.Tell(shared_.monitor->DescribeCommand(*command, words, choices_.database, peer_->address));
 }
 
 /// SUBSCRIBE, UNSUBSCRIBE and their forms for patterns and shard channels: an answer for each name.
@@ -119,7 +119,7 @@ bool RedisCommandSession::Listen(const Order& order, RespWriter& reply) {
       reply.Error("ERR the channel names of this client's subscriptions exceed the total size limit");
       return true;
     }
-    if (const Status room = leaves ? Status::Ok() : service_.shared().memory->CheckBuffer(names_bytes_); !room.ok()) {
+    if (const Status room = leaves ? Status::Ok() : shared_.memory->CheckBuffer(names_bytes_); !room.ok()) {
       Leave(topic, name);
       reply.Error("OOM " + Bytes(room.message()));
       return true;
@@ -133,19 +133,19 @@ bool RedisCommandSession::Listen(const Order& order, RespWriter& reply) {
 void RedisCommandSession::Join(RedisTopic topic, const Bytes& name) {
   if (!subscriptions_[topic].insert(name).second) return;
   names_bytes_ += sizeof(Bytes) + name.size();
-  service_.shared().channels.Join(topic, name, number_, *this);
+  shared_.channels.Join(topic, name, number_, *this);
   if (IsOfPlainChannels(topic)) service_.changes().OnSubscription(number_, topic == RedisTopic::kPattern, name, true);
 }
 
 void RedisCommandSession::Leave(RedisTopic topic, const Bytes& name) {
   if (subscriptions_[topic].erase(name) == 0) return;
   names_bytes_ -= sizeof(Bytes) + name.size();
-  service_.shared().channels.Leave(topic, name, number_);
+  shared_.channels.Leave(topic, name, number_);
   if (IsOfPlainChannels(topic)) service_.changes().OnSubscription(number_, topic == RedisTopic::kPattern, name, false);
 }
 
 void RedisCommandSession::LeaveAll() {
-  service_.shared().tracking.Stop(number_);
+  shared_.tracking.Stop(number_);
   for (const RedisTopic topic : kRedisTopics) {
     const std::set<Bytes>& names = subscriptions_[topic];
     while (!names.empty()) {
@@ -153,50 +153,6 @@ void RedisCommandSession::LeaveAll() {
       YieldAfterWork();
     }
   }
-}
-
-RedisPublisherStamp RedisCommandSession::NextStamp() {
-  if (run_ != nullptr) return stamp_;
-  if (stamp_.transaction++ == 0) stamp_.publisher = service_.PublisherOf(number_);
-  return stamp_;
-}
-
-/// While the transaction still has its turn at its keys, so that messages leave in the order of the commits.
-void RedisCommandSession::SendMessages() {
-  // Other stores queue only so much.
-  constexpr size_t kUnconfirmedMax = 32;
-  constexpr size_t kLargeMessageBytes = size_t{64} << 10;
-  if (publications_.empty()) return;
-  const RedisPublisherStamp stamp = NextStamp();
-  for (size_t next = 0, confirmed = 0; next < publications_.size(); ++next) {
-    Publication& publication = publications_[next];
-    publication.message.stamp = stamp;
-    publication.receipt = service_.shared().channels.Publish(publication.message, origin_);
-    const bool is_large = publication.message.text.size() > kLargeMessageBytes && next + 1 < publications_.size();
-    for (; confirmed + (is_large ? 0 : kUnconfirmedMax) <= next; ++confirmed) {
-      publications_[confirmed].receivers = std::exchange(publications_[confirmed].receipt, nullptr)();
-    }
-  }
-}
-
-/// Waits until the messages have arrived, and puts the numbers of their receivers where the answers of PUBLISH belong.
-void RedisCommandSession::AwaitReceipts(RespWriter& reply) {
-  if (publications_.empty()) return;
-  const size_t begin = publications_.front().answer;
-  RespWriter rest;
-  rest.Append(reply, begin, reply.size());
-  reply.ReturnTo(begin);
-  size_t copied = 0;
-  for (const Publication& publication : publications_) {
-    reply.Append(rest, copied, publication.answer - begin);
-    copied = publication.answer - begin;
-    const uint64_t receivers = publication.receipt ? publication.receipt() : publication.receivers;
-    if (publication.counted) reply.Integer(static_cast<int64_t>(receivers));
-  }
-  reply.Append(rest, copied, rest.size());
-  rest.Clear();
-  ClearInSlices(publications_);
-  publications_.shrink_to_fit();
 }
 
 }  // namespace orrery
