@@ -61,6 +61,8 @@ class PdLeader final : public LeadershipListener {
   void OnLeadershipEnds(RegionId region) override;
 
   bool leads() const { return leadership_ != nullptr; }
+  /// Invalid while it does not lead.
+  Term term() const { return leads() ? leadership_->term() : Term(); }
   /// What it believes and does; null while it does not lead. Dies with the next suspension.
   const Coordinator* coordinator() const { return coordinator_ ? &*coordinator_ : nullptr; }
   uint64_t timestamps_given() const { return timestamps_given_; }

@@ -108,6 +108,7 @@ Result<clusterpb::ReportRegionsResponse> ServeReportRegions(PdLeader& leader,
       response.add_instructions(EncodePd(*instruction));
     }
   }
+  response.set_term(leader.term().value());
   return response;
 }
 

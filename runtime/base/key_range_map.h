@@ -24,6 +24,12 @@ class KeyRangeMap {
     }
     return least;
   }
+  /// Calls `visit(first_key, value)` for the ranges that begin at or behind `begin`, in order, until it says false.
+  template <class Visit>
+  void VisitFrom(ByteView begin, const Visit& visit) const {
+    auto range = ranges_.lower_bound(begin);
+    while (range != ranges_.end() && visit(range->first, range->second)) ++range;
+  }
   /// Replaces the smaller values within [begin, end).
   void Raise(ByteView begin, ByteView end, const Value& to) {
     if (Least(begin, end) < to) Update(begin, end, [&to](ByteView, Value& value) { value = std::max(value, to); });
