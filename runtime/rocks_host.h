@@ -11,6 +11,7 @@ class Logger;
 namespace orrery {
 
 class EngineWrapper;
+class NoWaitReads;
 
 /// What one node's RocksDB instances stand on. Only storage/ uses it.
 ///
@@ -34,12 +35,12 @@ class RocksHost {
 
  protected:
   /// For a host that stands on another.
-  static void EnterHost(RocksHost& host) { host.Enter(); }
+  static void EnterHost(RocksHost& host, NoWaitReads* reads) { host.Enter(reads); }
   static void LeaveHost(RocksHost& host) { host.Leave(); }
 
  private:
   friend class RocksScope;
-  virtual void Enter() = 0;
+  virtual void Enter(NoWaitReads* reads) = 0;
   virtual void Leave() = 0;
 
   EngineWrapper* engine_wrapper_ = nullptr;
@@ -48,7 +49,8 @@ class RocksHost {
 /// Marks a stretch of RocksDB calls of one node. Not nested, not across a suspension.
 class RocksScope {
  public:
-  explicit RocksScope(RocksHost& host) : host_(host) { host_.Enter(); }
+  /// With `reads`, which outlives the scope, no read of a file waits for the disk (runtime/no_wait_reads.h).
+  explicit RocksScope(RocksHost& host, NoWaitReads* reads = nullptr) : host_(host) { host_.Enter(reads); }
   ~RocksScope() { host_.Leave(); }
   RocksScope(const RocksScope&) = delete;
   RocksScope& operator=(const RocksScope&) = delete;

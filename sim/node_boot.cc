@@ -10,6 +10,8 @@ namespace orrery::sim {
 namespace {
 
 constexpr double kFreshJumpProbability = 0.02;
+/// Most runs have no page cache at all, because a read that suspends is the one that races.
+constexpr double kPageCacheHitProbability = 0.8;
 constexpr uint64_t kFreshJumpDoublings = 13;  // 1 ms to 4 s.
 
 /// For nodes without an engine.
@@ -20,7 +22,7 @@ class NoRocks final : public RocksHost {
   std::string PathOf(const std::string& disk_path) override { return disk_path; }
 
  private:
-  void Enter() override {}
+  void Enter(NoWaitReads* /*reads*/) override {}
   void Leave() override {}
 };
 
@@ -96,7 +98,8 @@ RocksHost* NodeBoot::MakeRocks(WorldCore& core, SimNode& machine) {
                       .random = core.choices.Of(ChoiceStream::kNode, actor.name).Split("rocks"),
                       .now = [&machine] { return machine.MonotonicNow(); },
                       .wall_now = [&machine] { return machine.clock().WallAt(machine.turn_now()); },
-                      .log = &log});
+                      .log = &log,
+ .is_in_page_cache = [this] { return probes.Buggify("sim.page_cache.hit", kPageCacheHitProbability); }});
   host->set_engine_wrapper(core.engine_wrapper);
   engine = host.get();
   rocks = std::move(host);

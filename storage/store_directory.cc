@@ -8,6 +8,7 @@
 #include "runtime/runtime.h"
 #include "storage/damage_record.h"
 #include "storage/rocks/rocks_engine.h"
+#include "storage/rocks/write_pacer.h"
 
 namespace orrery {
 namespace {
@@ -82,8 +83,11 @@ Status StoreDirectory::Identify(const StoreDirectoryOptions& options) {
 }
 
 Status StoreDirectory::OpenData(const StoreDirectoryOptions& options) {
+  ORRERY_RETURN_IF_ERROR(options.engine.Validate());
+  EngineOptions own = options.engine;
+  own.level0_compaction_files = StaggeredCompactionFiles(own, options.store.value());
   ORRERY_ASSIGN_OR_RETURN(engine_,
-                          OpenRocksEngine(runtime_, options.engine, std::bind_front(&StoreDirectory::NoteDamage, this),
+                          OpenRocksEngine(runtime_, own, std::bind_front(&StoreDirectory::NoteDamage, this),
                                           options.may_quarantine != nullptr));
   if (ident_.format >= kJournaledStoreFormat) ORRERY_RETURN_IF_ERROR(engine_->StartJournal());
   committer_.emplace(runtime_, *engine_, options.committer, options.commit_observer);

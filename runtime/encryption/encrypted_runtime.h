@@ -28,7 +28,7 @@ class EncryptedRuntime final : private RocksHost {
   rocksdb::Env* env() override { return env_.get(); }
   std::shared_ptr<rocksdb::Logger> logger() override { return rocks_.logger(); }
   std::string PathOf(const std::string& disk_path) override { return rocks_.PathOf(disk_path); }
-  void Enter() override { EnterHost(rocks_); }
+  void Enter(NoWaitReads* reads) override { EnterHost(rocks_, reads); }
   void Leave() override { LeaveHost(rocks_); }
 
   RocksHost& rocks_;

@@ -9,7 +9,7 @@ orrery_library(orrery_real
     tls/tls_identity.cc tls/tls_stream.cc net/twin_watch.cc
     profile/cpu_profiler.cc profile/heap_profiler.cc faulty_env.cc net/frame_guard.cc net/dialer.cc loop_thread.cc owner_guard.cc owner_only_env.cc private_file.cc profile/turn_meter.cc
     tls/certificate_name.cc tls/certificate_watch.cc tls/cluster_tls.cc net/connection_tls.cc tls/tls_channel.cc real_network_handshake.cc
-    directory_sync.cc
+    directory_sync.cc no_wait_files.cc
   LIBRARIES orrery_runtime orrery_encryption orrery_fiber orrery_posix spdlog::spdlog Threads::Threads OpenSSL::SSL ${ORRERY_ROCKSDB_LIBRARY} ${CMAKE_DL_LIBS}
   PACKAGED)
 

@@ -13,7 +13,7 @@ namespace {
 
 class OwnerOnlyFileSystem final : public rocksdb::FileSystemWrapper {
  public:
-  OwnerOnlyFileSystem() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+  using FileSystemWrapper::FileSystemWrapper;
   const char* Name() const override { return "OrreryOwnerOnly"; }
 
   rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
@@ -42,8 +42,8 @@ class OwnerOnlyFileSystem final : public rocksdb::FileSystemWrapper {
 
 }  // namespace
 
-std::unique_ptr<rocksdb::Env> NewOwnerOnlyEnv() {
-  return rocksdb::NewCompositeEnv(std::make_shared<OwnerOnlyFileSystem>());
+std::unique_ptr<rocksdb::Env> NewOwnerOnlyEnv(const std::shared_ptr<rocksdb::FileSystem>& files) {
+  return rocksdb::NewCompositeEnv(std::make_shared<OwnerOnlyFileSystem>(files));
 }
 
 }  // namespace orrery

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <cstring>
 
+#include "runtime/real/no_wait_files.h"
 #include "runtime/real/owner_only_env.h"
 
 namespace orrery {
@@ -51,7 +52,7 @@ class RocksLogger final : public rocksdb::Logger {
 
 RealRocksHost::RealRocksHost(std::string root, Log& log, FileFaults faults)
     : root_(std::move(root)),
-      env_(root_.empty() ? nullptr : NewOwnerOnlyEnv()),
+      env_(root_.empty() ? nullptr : NewOwnerOnlyEnv(NewNoWaitFileSystem())),
       logger_(std::make_shared<RocksLogger>(log)) {
   if (faults && env_ != nullptr) env_ = NewFaultyEnv(*env_, std::move(faults));
 }
@@ -60,6 +61,14 @@ RealRocksHost::~RealRocksHost() = default;
 
 rocksdb::Env* RealRocksHost::env() {
   return env_ != nullptr ? env_.get() : rocksdb::Env::Default();
+}
+
+void RealRocksHost::Enter(NoWaitReads* reads) {
+  SetNoWaitReadsOfThread(reads);
+}
+
+void RealRocksHost::Leave() {
+  SetNoWaitReadsOfThread(nullptr);
 }
 
 }  // namespace orrery

@@ -21,8 +21,8 @@ class RealRocksHost final : public RocksHost {
   std::string PathOf(const std::string& disk_path) override { return root_ + "/" + disk_path; }
 
  private:
-  void Enter() override {}
-  void Leave() override {}
+  void Enter(NoWaitReads* reads) override;
+  void Leave() override;
 
   std::string root_;
   std::unique_ptr<rocksdb::Env> env_;

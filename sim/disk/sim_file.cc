@@ -43,6 +43,10 @@ Result<size_t> SimFile::ReadAt(uint64_t offset, std::span<char> out) {
   return node_->image.ReadAt(offset, out);
 }
 
+size_t SimFile::ReadFromMemory(uint64_t offset, std::span<char> out) {
+  return Dead() ? 0 : node_->image.ReadAt(offset, out);
+}
+
 Result<uint64_t> SimFile::SizeBytes() {
   if (Dead()) return disk_.Refused(path_);
   return node_->image.live().size();

@@ -22,10 +22,10 @@ SimEnv* current_env = nullptr;
 
 }  // namespace
 
-SimEnv::SimEnv(const SimRocksOptions& options) : SimEnv(options, std::make_shared<SimFileSystem>(options.disk)) {}
+SimEnv::SimEnv(const SimRocksOptions& options) : SimEnv(options, std::make_shared<SimFileSystem>(options.disk, options.is_in_page_cache)) {}
 
-SimEnv::SimEnv(const SimRocksOptions& options, std::shared_ptr<rocksdb::FileSystem> files)
-    : EnvWrapper(rocksdb::NewCompositeEnv(files)), random_(options.random.Split("rocks")) {
+SimEnv::SimEnv(const SimRocksOptions& options, const std::shared_ptr<SimFileSystem>& files)
+    : EnvWrapper(rocksdb::NewCompositeEnv(files)), files_(*files), random_(options.random.Split("rocks")) {
   system_clock_ = std::make_shared<SimSystemClock>(options.disk, options.now, options.wall_now);
 }
 
@@ -46,6 +46,10 @@ void SimEnv::MakeCurrent() {
 void SimEnv::EndCurrent() {
   ORRERY_ASSERT_THAT(current_env == this, "this RocksScope is not the open one");
   current_env = nullptr;
+}
+
+void SimEnv::SetNoWaitReads(NoWaitReads* reads) {
+  files_.page_cache().reads = reads;
 }
 
 uint64_t SimEnv::queued() const {

@@ -12,6 +12,8 @@
 
 namespace orrery::sim {
 
+class SimFileSystem;
+
 /// RocksDB's environment for one boot: the simulated file system and clock, and its thread pools turned
 /// into queues. See SimRocksHost.
 class SimEnv final : public rocksdb::EnvWrapper {
@@ -24,6 +26,8 @@ class SimEnv final : public rocksdb::EnvWrapper {
   static SimEnv* Current();
   void MakeCurrent();
   void EndCurrent();
+  /// Those of the RocksScope that is open; may be null.
+  void SetNoWaitReads(NoWaitReads* reads);
 
   bool RunOneJob();
   uint64_t queued() const;
@@ -75,8 +79,9 @@ class SimEnv final : public rocksdb::EnvWrapper {
     void (*unschedule)(void*);
   };
 
-  SimEnv(const SimRocksOptions& options, std::shared_ptr<rocksdb::FileSystem> files);
+  SimEnv(const SimRocksOptions& options, const std::shared_ptr<SimFileSystem>& files);
 
+  SimFileSystem& files_;
   Random random_;
   std::array<std::deque<Job>, TOTAL> jobs_;
   uint64_t jobs_run_ = 0;

@@ -17,6 +17,11 @@ IOStatus Gone() {
   return IOStatus::IOError("this disk is gone for this process");
 }
 
+IOStatus WouldWait(NoWaitReads& reads) {
+  reads.NoteRefused();
+  return IOStatus::IOError("the read would wait for the disk");
+}
+
 /// Opens and removals of a missing file: RocksDB expects the errno flavour.
 IOStatus ToOpenStatus(const Status& status) {
   if (status.code() == StatusCode::kNotFound) return IOStatus::PathNotFound(std::string(status.message()));
@@ -52,15 +57,22 @@ class SequentialFile final : public rocksdb::FSSequentialFile {
 
 class RandomAccessFile final : public rocksdb::FSRandomAccessFile {
  public:
-  explicit RandomAccessFile(std::unique_ptr<SimFile> file) : file_(std::move(file)) {}
+  RandomAccessFile(std::unique_ptr<SimFile> file, const SimFileSystem::PageCache& cache) : file_(std::move(file)), cache_(cache) {}
 
   IOStatus Read(uint64_t offset, size_t count, const IOOptions&, Slice* result, char* scratch,
                 IODebugContext*) const override {
-    return ReadInto(*file_, offset, count, scratch, result);
+    if (cache_.reads == nullptr) return ReadInto(*file_, offset, count, scratch, result);
+    *result = Slice(scratch, 0);
+    const bool is_cached = cache_.reads->Allows(count) && cache_.has_block && cache_.has_block();
+    if (!is_cached || file_->ReadFromMemory(offset, {scratch, count}) != count) return WouldWait(*cache_.reads);
+    cache_.reads->NoteServed(count);
+    *result = Slice(scratch, count);
+    return IOStatus::OK();
   }
 
  private:
   const std::unique_ptr<SimFile> file_;
+  const SimFileSystem::PageCache& cache_;
 };
 
 class WritableFile final : public rocksdb::FSWritableFile {
@@ -125,7 +137,7 @@ IOStatus ToIoStatus(const Status& status) {
   }
 }
 
-SimFileSystem::SimFileSystem(SimDisk& disk) : disk_(disk), life_(disk.life()) {}
+SimFileSystem::SimFileSystem(SimDisk& disk, std::function<bool()> is_in_page_cache) : disk_(disk), life_(disk.life()), page_cache_{.has_block = std::move(is_in_page_cache)} {}
 
 bool SimFileSystem::alive() const {
   return disk_.life() == life_ && !disk_.frozen();
@@ -142,10 +154,11 @@ IOStatus SimFileSystem::NewSequentialFile(const std::string& path, const rocksdb
 
 IOStatus SimFileSystem::NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions&,
                                             std::unique_ptr<rocksdb::FSRandomAccessFile>* result, IODebugContext*) {
+  if (page_cache_.reads != nullptr) return WouldWait(*page_cache_.reads);
   if (!alive()) return Gone();
   Result<std::unique_ptr<SimFile>> file = disk_.OpenFile(Normal(path), OpenMode::kRead);
   if (!file.ok()) return ToOpenStatus(file.status());
-  *result = std::make_unique<RandomAccessFile>(*std::move(file));
+  *result = std::make_unique<RandomAccessFile>(*std::move(file), page_cache_);
   return IOStatus::OK();
 }
 

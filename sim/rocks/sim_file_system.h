@@ -2,12 +2,14 @@
 
 #include <rocksdb/file_system.h>
 
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "runtime/base/status.h"
+#include "runtime/no_wait_reads.h"
 
 namespace orrery::sim {
 
@@ -17,7 +19,15 @@ class SimDisk;
 /// call completes at once; what it took is on the disk's debt. After the life ended every call fails.
 class SimFileSystem final : public rocksdb::FileSystem {
  public:
-  explicit SimFileSystem(SimDisk& disk);
+  /// What decides about reads that must not wait.
+  struct PageCache {
+    std::function<bool()> has_block;  ///< Empty: never.
+    NoWaitReads* reads = nullptr;     ///< Null: reads may wait.
+  };
+
+  SimFileSystem(SimDisk& disk, std::function<bool()> is_in_page_cache);
+
+  PageCache& page_cache() { return page_cache_; }
 
   const char* Name() const override { return "OrrerySimFileSystem"; }
 
@@ -84,6 +94,7 @@ class SimFileSystem final : public rocksdb::FileSystem {
   SimDisk& disk_;
   const uint64_t life_;
   std::set<std::string> locks_;
+  PageCache page_cache_;
 };
 
 /// RocksDB's words for our status.

@@ -77,8 +77,9 @@ uint64_t SimRocksHost::fallback_pumps() const {
   return env_->fallback_pumps();
 }
 
-void SimRocksHost::Enter() {
+void SimRocksHost::Enter(NoWaitReads* reads) {
   env_->MakeCurrent();
+  env_->SetNoWaitReads(reads);
   outside_seed_ = *rocks_private::ThreadSeed();
   *rocks_private::ThreadSeed() = skiplist_seed_;
 }
@@ -86,6 +87,7 @@ void SimRocksHost::Enter() {
 void SimRocksHost::Leave() {
   skiplist_seed_ = *rocks_private::ThreadSeed();
   *rocks_private::ThreadSeed() = outside_seed_;
+  env_->SetNoWaitReads(nullptr);
   env_->EndCurrent();
 }
 

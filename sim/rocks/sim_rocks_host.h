@@ -21,6 +21,8 @@ struct SimRocksOptions {
   std::function<Instant()> now;  ///< The node's monotonic time.
   std::function<WallTime()> wall_now;
   Log* log = nullptr;  ///< RocksDB's info log (kDebug), if enabled.
+  /// Asked for each read that must not wait (NoWaitReads). Empty: the page cache never has it.
+  std::function<bool()> is_in_page_cache = nullptr;
 };
 
 /// What RocksDB stands on during one boot of a simulated node. Destroy it after every DB on it; the
@@ -47,7 +49,7 @@ class SimRocksHost final : public RocksHost {
   uint64_t fallback_pumps() const;
 
  private:
-  void Enter() override;
+  void Enter(NoWaitReads* reads) override;
   void Leave() override;
 
   std::unique_ptr<SimEnv> env_;

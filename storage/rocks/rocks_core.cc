@@ -6,6 +6,8 @@
 
 #include "runtime/base/probe.h"
 #include "runtime/fiber/domain.h"
+#include "runtime/fiber/long_work.h"
+#include "runtime/no_wait_reads.h"
 #include "runtime/process.h"
 #include "storage/key_codec.h"
 #include "storage/rocks/rocks_options.h"
@@ -17,6 +19,10 @@ namespace {
 constexpr Duration kRetryPause = milliseconds(1);
 constexpr Duration kWatchPause = milliseconds(250);
 constexpr uint32_t kDeletePortion = 1000;
+/// A system call and a block's bookkeeping.
+constexpr size_t kBlockWorkUnits = 4;
+/// What one read on the loop may take from the page cache. Longer ones are worth another thread.
+constexpr size_t kInlineReadBytesMax = size_t{64} << 10;
 
 StatusCode CodeOf(const rocksdb::Status& status) {
   if (status.IsNoSpace()) return StatusCode::kNoSpace;
@@ -50,6 +56,7 @@ Status FromRocks(const rocksdb::Status& status) {
 }
 
 RocksCore::~RocksCore() {
+  pacer.Stop();
   journal.StopKeeper();
   maintenance.Reset();
   watch.Reset();
@@ -68,11 +75,31 @@ RocksCore::~RocksCore() {
     db.reset();
     block_cache.reset();
     env.reset();
+    paced_env.reset();
     guarded_env.reset();
     journal_env.reset();
     log_env.reset();
     manifest_env.reset();
   });
+}
+
+bool RocksCore::TryInline(FunctionRef<void()> read, bool only_block_cache) {
+  NoWaitReads reads(only_block_cache ? 0 : kInlineReadBytesMax);
+  Scheduler::CallOnMainStack([&] {
+    const RocksScope scope(runtime.rocks, &reads);
+    read();
+  });
+  if (reads.served() > 0) {
+    ORRERY_PROBE(runtime.probes, "storage.engine.page_cache_read");
+    page_cache_reads += reads.served();
+    CountWork(kBlockWorkUnits * reads.served() + WorkOfBytes(reads.bytes()));
+  }
+  return !reads.was_refused();
+}
+
+void RocksCore::InReadJob(FunctionRef<void()> read) {
+  ++read_jobs;
+  InJob(Lane::kRead, read);
 }
 
 Status RocksCore::NoteIfDamaged(Status status) const {
@@ -245,6 +272,7 @@ Status RocksCore::ApplyDurably(const WriteBatch& batch) {
 }
 
 Status RocksCore::FlushFamily(ColumnFamily family) {
+  const WritePacer::Hurry hurry(pacer);
   rocksdb::Status status;
   for (;;) {
     InJob(Lane::kBackground, [&] {
@@ -289,6 +317,7 @@ Status RocksCore::CheckJobs(const char* what) {
 
 void RocksCore::StartWatch() {
   StartMaintenance();
+  pacer.Start([this] { return MeasureLoad(); });
   watch = runtime.domain.Spawn("engine: watch", [this] {
     uint64_t stops = 0;
     SyncedSizes written;

@@ -25,6 +25,7 @@
 #include "storage/rocks/manifest_guard.h"
 #include "storage/rocks/rocks_journal.h"
 #include "storage/rocks/rocks_wal.h"
+#include "storage/rocks/write_pacer.h"
 #include "storage/wal/synced_sizes.h"
 #include "storage/wal/wal_check.h"
 #include "storage/wal/wal_sync_barrier.h"
@@ -45,6 +46,12 @@ struct RocksCore {
       call();
     });
   }
+  /// The same for a read, which gets what the page cache has but never waits for the disk. False if it would have had
+  /// to: then its results, its status and its iterators are void. The blocks count as work. With `only_block_cache`
+  /// no file is read.
+  bool TryInline(FunctionRef<void()> read, bool only_block_cache = false);
+  /// Calls RocksDB in a job that reads for the loop. Suspends.
+  void InReadJob(FunctionRef<void()> read);
   /// Calls RocksDB in a job. Suspends.
   template <class F>
   void InJob(Lane lane, F&& call) {
@@ -103,6 +110,8 @@ struct RocksCore {
   void PauseCompactions();
   /// Shrinks the block cache while the process nears its memory limit, and lets it grow back. Does not suspend.
   void YieldCache();
+  /// What flushes and compactions have not caught up with. Inside RocksDB, on any thread.
+  WritePacer::Load MeasureLoad() const;
   /// An integer property of a family; 0 if it has none. Inside RocksDB.
   uint64_t Property(ColumnFamily family, const std::string& name) const;
 
@@ -118,11 +127,13 @@ struct RocksCore {
   RocksJournal journal{*this};
   RocksLog* log = &wal;  ///< The one in use. Once the journal is recovered or started, it takes over for good.
   ManifestGuard manifest_guard;
+  WritePacer pacer{options};
   // Die behind the DB, the outer one first.
   std::unique_ptr<rocksdb::Env> manifest_env;  ///< The host's, with the manifest guard.
   std::unique_ptr<rocksdb::Env> log_env;       ///< That, with logs begun in order.
   std::unique_ptr<rocksdb::Env> journal_env;   ///< That, with the journal ahead of the tables.
   std::unique_ptr<rocksdb::Env> guarded_env;   ///< That, with the compaction guard.
+  std::unique_ptr<rocksdb::Env> paced_env;     ///< That, with the pacer.
   std::unique_ptr<rocksdb::Env> env;           ///< That, with tables read whole before they are ingested.
   const std::shared_ptr<JobErrors> job_errors = std::make_shared<JobErrors>();
   const std::shared_ptr<BlobFileCounts> blob_files = std::make_shared<BlobFileCounts>();
@@ -145,6 +156,8 @@ struct RocksCore {
   ReadCaches caches{options.block_cache_bytes};
   uint64_t read_steps = 0;    ///< Lookups, and entries that iterators have passed, of reads on behalf of the loop.
   uint64_t lookups = 0;       ///< Of single keys.
+  uint64_t page_cache_reads = 0;  ///< Blocks that the loop has read itself.
+  uint64_t read_jobs = 0;  ///< Reads that it has left to another thread.
   uint64_t written_rows = 0;  ///< Changes that RocksDB was given.
   SyncedSizes synced;         ///< The watch writes them.
   Task synced_writer;

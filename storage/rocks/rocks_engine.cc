@@ -3,6 +3,7 @@
 #include <rocksdb/statistics.h>
 
 #include "runtime/base/probe.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/fiber/stage_times.h"
 #include "storage/cache/gap_iterator.h"
 #include "storage/cache/read_cache_audit.h"
@@ -24,10 +25,9 @@ constexpr std::pair<const char*, rocksdb::Tickers> kCountedHits[] = {
 };
 
 /// One lookup, inside RocksDB.
-rocksdb::Status Lookup(RocksCore& core, rocksdb::ReadTier tier, const rocksdb::Snapshot* snapshot, ColumnFamily family,
+rocksdb::Status Lookup(RocksCore& core, const rocksdb::Snapshot* snapshot, ColumnFamily family,
                        ByteView key, Bytes* value) {
   rocksdb::ReadOptions read;
-  read.read_tier = tier;
   read.snapshot = snapshot;
   rocksdb::PinnableSlice pinned;
   const rocksdb::Status status = core.db->Get(read, core.Handle(family), ToSlice(key), &pinned);
@@ -64,21 +64,23 @@ std::optional<Result<std::optional<Bytes>>> RocksTryGet(RocksCore& core, const r
   Bytes value;
   ++core.read_steps;
   ++core.lookups;
-  core.Inline([&] { status = Lookup(core, rocksdb::kBlockCacheTier, snapshot, family, key, &value); });
-  if (status.IsIncomplete()) return std::nullopt;
-  // "Found, empty" is also RocksDB's answer for "may exist" when it cannot look into a table.
-  if (status.ok() && value.empty()) return std::nullopt;
+  if (!core.TryInline([&] { status = Lookup(core, snapshot, family, key, &value); })) return std::nullopt;
+  if (!status.ok() && !status.IsNotFound()) return std::nullopt;  // The read that may wait judges every failure.
   return Answer(core, status, std::move(value));
 }
 
 Result<std::optional<Bytes>> RocksGet(RocksCore& core, const rocksdb::Snapshot* snapshot, ColumnFamily family,
                                       ByteView key) {
-  if (auto answer = RocksTryGet(core, snapshot, family, key)) return std::move(*answer);
+  const uint64_t blocks_before = core.page_cache_reads;
+  if (auto answer = RocksTryGet(core, snapshot, family, key)) {
+    if (core.page_cache_reads != blocks_before) YieldAfterWork();
+    return std::move(*answer);
+  }
   ORRERY_PROBE(core.runtime.probes, "storage.engine.cold_get");
   rocksdb::Status status;
   Bytes value;
   const ScopedStage stage("disk read");
-  core.InJob(Lane::kRead, [&] { status = Lookup(core, rocksdb::kReadAllTier, snapshot, family, key, &value); });
+  core.InReadJob([&] { status = Lookup(core, snapshot, family, key, &value); });
   return Answer(core, status, std::move(value));
 }
 
@@ -132,8 +134,10 @@ Result<std::optional<EngineVersion>> RocksSnapshot::GetNewest(ByteView row_key) 
     AuditNewest(core_, snapshot_, row_key, *known, false);
     return *known;
   }
-  Result<std::optional<EngineVersion>> version = EngineSnapshot::GetNewest(row_key);
-  if (version.ok()) core_.caches.newest().Remember(row_key, *version, sequence_);
+  Result<std::optional<EngineVersion>> version = RocksIterator::ReadNewest(core_, snapshot_, row_key);
+  if (!version.ok()) return version;
+  AuditNewest(core_, snapshot_, row_key, *version, false);
+  core_.caches.newest().Remember(row_key, *version, sequence_);
   return version;
 }
 
@@ -232,6 +236,9 @@ std::vector<EngineFigure> RocksEngine::Figures() {
   figures.push_back({.name = "read_steps", .value = core_->read_steps});
   figures.push_back({.name = "read_cache_bytes", .value = core_->caches.bytes()});
   figures.push_back({.name = "lookups", .value = core_->lookups});
+  figures.push_back({.name = "page_cache_reads", .value = core_->page_cache_reads});
+  figures.push_back({.name = "read_jobs", .value = core_->read_jobs});
+  figures.push_back({.name = "paced_microseconds", .value = core_->pacer.paused_micros()});
   figures.push_back({.name = "written_rows", .value = core_->written_rows});
   core_->log->AddFigures(figures);
   return figures;

@@ -3,6 +3,7 @@
 #include <rocksdb/perf_context.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_size.h"
@@ -27,9 +28,9 @@ uint64_t StepsOf(const rocksdb::PerfContext& counters) {
 
 }  // namespace
 
-RocksIterator::RocksIterator(RocksCore& core, const KeyRange& range, const rocksdb::Snapshot* snapshot,
+RocksIterator::RocksIterator(RocksCore& core, KeyRange range, const rocksdb::Snapshot* snapshot,
                              bool own_snapshot)
-    : core_(core), range_(range), snapshot_(snapshot), own_snapshot_(own_snapshot) {
+    : core_(core), range_(std::move(range)), snapshot_(snapshot), own_snapshot_(own_snapshot) {
   lower_ = ToSlice(range_.begin);
   upper_ = ToSlice(range_.end);
   ++core_.open_iterators;
@@ -41,6 +42,20 @@ RocksIterator::~RocksIterator() {
     if (own_snapshot_) core_.db->ReleaseSnapshot(snapshot_);
   });
   --core_.open_iterators;
+}
+
+Result<std::optional<EngineVersion>> RocksIterator::ReadNewest(RocksCore& core, const rocksdb::Snapshot* snapshot,
+                                                               ByteView row_key) {
+  // The prefix is taken from the key that is sought, so that needs a version: the one that sorts first.
+  KeyRange versions{.family = ColumnFamily::kWrite, .begin = Bytes(row_key.size() + kVersionBytes, '\0'), .end = BehindVersions(row_key)};
+  row_key.copy(versions.begin.data(), row_key.size());
+  RocksIterator row(core, std::move(versions), snapshot, false);
+  row.seeks_by_prefix_ = true;
+  row.Expect(1);
+  row.SeekToFirst();
+  ORRERY_RETURN_IF_ERROR(row.status());
+  if (!row.Valid()) return std::optional<EngineVersion>();
+  return std::optional(EngineVersion{.at = TimestampOfVersion(row.key()), .value = Bytes(row.value())});
 }
 
 void RocksIterator::SeekToFirst() {
@@ -121,7 +136,7 @@ void RocksIterator::Refill(const Start& start) {
     was_slow_ = true;
     core_.runtime.scheduler.SleepFor(kSlowPortion);
   }
-  if (!in_memory) core_.InJob(Lane::kRead, [&] { Fill(start); });
+  if (!in_memory) core_.InReadJob([&] { Fill(start); });
   core_.read_steps += std::exchange(steps_, 0);
   if (in_memory) YieldAfterWork(kSeekWorkUnits + rows_.size() + WorkOfBytes(buffer_.size()));
   rows_expected_ -= std::min(rows_expected_, static_cast<uint32_t>(rows_.size()));
@@ -135,6 +150,10 @@ void RocksIterator::Refill(const Start& start) {
 std::unique_ptr<rocksdb::Iterator> RocksIterator::Make(rocksdb::ReadOptions read) const {
   read.snapshot = snapshot_;
   read.fill_cache = fills_cache_;
+  if (seeks_by_prefix_) {
+    read.total_order_seek = false;
+    read.prefix_same_as_start = true;
+  }
   if (!range_.begin.empty()) read.iterate_lower_bound = &lower_;
   if (!range_.end.empty()) read.iterate_upper_bound = &upper_;
   return std::unique_ptr<rocksdb::Iterator>(core_.db->NewIterator(read, core_.Handle(range_.family)));
@@ -144,14 +163,14 @@ std::unique_ptr<rocksdb::Iterator> RocksIterator::Make(rocksdb::ReadOptions read
 bool RocksIterator::FillFromMemory(const Start& start) {
   // Whoever has to pass over many deletions does so elsewhere.
   constexpr TunableSize kSkippedMax("size.storage.skipped_keys", 64);
-  core_.Inline([&] {
+  const auto take = [&] {
     rocksdb::ReadOptions read = WalkOptions();
-    read.read_tier = rocksdb::kBlockCacheTier;
     read.max_skippable_internal_keys = kSkippedMax.Get();
     const std::unique_ptr<rocksdb::Iterator> rows = Make(read);
     Take(*rows, start, false);
-  });
-  if (rocks_status_.ok()) return true;
+  };
+  // Background work leaves the page cache to other threads, too.
+  if (core_.TryInline(take, !fills_cache_) && rocks_status_.ok()) return true;
   rows_.clear();
   buffer_.clear();
   empty_spans_.clear();
@@ -161,6 +180,7 @@ bool RocksIterator::FillFromMemory(const Start& start) {
 
 void RocksIterator::Position(rocksdb::Iterator& rows, const Start& start) {
   const rocksdb::Slice key = ToSlice(start.key);
+  if (seeks_by_prefix_) return rows.Seek(lower_);
   if (start.from == From::kEdge) return start.forward ? rows.SeekToFirst() : rows.SeekToLast();
   // A key outside of the bounds is as good as the bound itself, which RocksDB leaves to the caller.
   if (start.forward && start.key < range_.begin) return rows.SeekToFirst();

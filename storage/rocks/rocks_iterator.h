@@ -4,6 +4,7 @@
 #include <rocksdb/options.h>
 
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "storage/cache/known_gaps.h"
@@ -12,16 +13,19 @@
 namespace orrery {
 
 /// EngineIterator on RocksDB. Rows are fetched in portions by jobs of lane kRead; the first ones on the loop, if they
-/// are in memory.
+/// are in the block cache or the page cache.
 ///
-/// In RocksDB 7.8 an iterator that may only look there (kBlockCacheTier), moved again after it met a block that is not
-/// cached, silently leaves out the rows of that block. So such an iterator serves once, and one that met an error is
-/// thrown away. Internal.
+/// In RocksDB 7.8 an iterator that is moved again after it could not read a block silently leaves out the rows of that
+/// block. So an iterator on the loop serves once, and one that met an error is thrown away. Internal.
 class RocksIterator final : public EngineIterator {
  public:
   /// `snapshot` is owned if `own_snapshot`, else outlives the iterator.
-  RocksIterator(RocksCore& core, const KeyRange& range, const rocksdb::Snapshot* snapshot, bool own_snapshot);
+  RocksIterator(RocksCore& core, KeyRange range, const rocksdb::Snapshot* snapshot, bool own_snapshot);
   ~RocksIterator() override;
+
+  /// As EngineSnapshot::GetNewest. It is the only seek by prefix, which skips the tables whose filters lack the key.
+  static Result<std::optional<EngineVersion>> ReadNewest(RocksCore& core, const rocksdb::Snapshot* snapshot,
+                                                         ByteView row_key);
 
   void SeekToFirst() override;
   void SeekToLast() override;
@@ -74,6 +78,7 @@ class RocksIterator final : public EngineIterator {
   const rocksdb::Snapshot* snapshot_;
   bool own_snapshot_;
   bool fills_cache_ = true;
+  bool seeks_by_prefix_ = false;
   std::unique_ptr<rocksdb::Iterator> source_;
   bool looks_ahead_ = true;  ///< The last portion ended with a step behind its last row.
   bool was_slow_ = false;    ///< Buggify has delayed a portion.

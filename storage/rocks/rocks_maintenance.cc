@@ -145,6 +145,7 @@ void CompactDeletions(RocksCore& core) {
     core.InJob(Lane::kCompaction, [&] { tables = TablesOfDeletions(core, family); });
     for (const auto& table : tables) {
       rocksdb::Status status;
+      const WritePacer::Hurry hurry(core.pacer);  // The end of the store waits for this job.
       core.InJob(Lane::kCompaction, [&] {
         status = core.db->CompactFiles(options, core.Handle(family), {table.first}, table.second.to_level);
       });
@@ -295,25 +296,33 @@ void RocksCore::StartMaintenance() {
   });
 }
 
+WritePacer::Load RocksCore::MeasureLoad() const {
+  WritePacer::Load load;
+  EngineBacklog& backlog = load.backlog;
+  for (const ColumnFamily family : AllFamilies()) {
+    std::string text;
+    uint64_t files = 0;
+    db->GetProperty(Handle(family), RocksProperties::kNumFilesAtLevelPrefix + "0", &text);
+    std::from_chars(text.data(), text.data() + text.size(), files);
+    backlog.level0_files = std::max(backlog.level0_files, files);
+    backlog.compaction_bytes =
+        std::max(backlog.compaction_bytes, Property(family, RocksProperties::kEstimatePendingCompactionBytes));
+    const uint64_t buffers = Property(family, RocksProperties::kNumImmutableMemTable);
+    if (buffers == 0) continue;
+    backlog.unflushed_buffers = std::max(backlog.unflushed_buffers, buffers);
+    load.refilled_bytes = std::max(load.refilled_bytes, Property(family, RocksProperties::kCurSizeActiveMemTable));
+  }
+  return load;
+}
+
 EngineBacklog RocksEngine::Backlog() {
   EngineBacklog backlog;
-  core_->Inline([&] {
-    for (const ColumnFamily family : AllFamilies()) {
-      std::string text;
-      uint64_t files = 0;
-      core_->db->GetProperty(core_->Handle(family), RocksProperties::kNumFilesAtLevelPrefix + "0", &text);
-      std::from_chars(text.data(), text.data() + text.size(), files);
-      backlog.level0_files = std::max(backlog.level0_files, files);
-      backlog.unflushed_buffers =
-          std::max(backlog.unflushed_buffers, core_->Property(family, RocksProperties::kNumImmutableMemTable));
-      backlog.compaction_bytes =
-          std::max(backlog.compaction_bytes, core_->Property(family, RocksProperties::kEstimatePendingCompactionBytes));
-    }
-  });
+  core_->Inline([&] { backlog = core_->MeasureLoad().backlog; });
   return backlog;
 }
 
 Status RocksEngine::Compact(FunctionRef<bool(uint64_t)> has_room) {
+  const WritePacer::Hurry hurry(core_->pacer);
   ORRERY_RETURN_IF_ERROR(Flush());
   for (const ColumnFamily family : AllFamilies()) {
     std::vector<Bytes> borders;

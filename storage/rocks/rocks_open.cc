@@ -90,7 +90,9 @@ Status OpenDb(RocksCore& core, bool created) {
   core.log_env = NewWalOrderEnv(core.manifest_env.get());
   core.journal_env = core.journal.Wrap(core.log_env.get());
   core.guarded_env = core.compaction_guard->Wrap(core.journal_env.get());
-  core.env = NewImportEnv(core.guarded_env.get());
+  const std::string path = core.runtime.rocks.PathOf(core.options.folder);
+  core.paced_env = core.pacer.Wrap(core.guarded_env.get(), path);
+  core.env = NewImportEnv(core.paced_env.get());
   rocksdb::DBOptions options = MakeDbOptions(core.options, core.env.get(), core.runtime.rocks.logger());
   options.create_if_missing = !created;
   options.create_missing_column_families = true;
@@ -108,7 +110,6 @@ Status OpenDb(RocksCore& core, bool created) {
   }
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;
-  const std::string path = core.runtime.rocks.PathOf(core.options.folder);
   const rocksdb::Status status = rocksdb::DB::Open(options, path, families, &handles, &db);
   core.db.reset(db);
   if (!status.ok()) {

@@ -4,11 +4,13 @@
 #include <rocksdb/env.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
+#include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 
 #include <rocksdb/statistics.h>
 #include <algorithm>
 
+#include "storage/engine.h"
 #include "storage/rocks/blob_files.h"
 #include "storage/rocks/rocks_compat.h"
 
@@ -24,6 +26,26 @@ constexpr int kJobsForParallelFlushes = 8;
 // docs/internals/decisions/0012.
 constexpr double kCollectedShare = 0.25;
 constexpr double kGarbageShareMax = 0.25;
+
+/// Versions are short and read one at a time, so their blocks are smaller than the others, down to one page.
+constexpr uint64_t kVersionBlockDivisor = 4;
+constexpr uint64_t kVersionBlockBytesMin = uint64_t{4} << 10;
+
+/// Puts keys into the filters without their versions too. A table records the name, and one with another name or none
+/// is searched without its filter. So the name must change if the function ever does.
+class KeyWithoutVersion final : public rocksdb::SliceTransform {
+ public:
+  const char* Name() const override { return "OrreryKeyWithoutVersion"; }
+  bool InDomain(const rocksdb::Slice& key) const override { return key.size() >= kVersionBytes; }
+  rocksdb::Slice Transform(const rocksdb::Slice& key) const override {
+    return {key.data(), key.size() - std::min(key.size(), kVersionBytes)};
+  }
+};
+
+uint64_t BlockBytesOf(const EngineOptions& options, ColumnFamily family) {
+  if (family != ColumnFamily::kWrite) return options.block_bytes;
+  return std::min(options.block_bytes, std::max(options.block_bytes / kVersionBlockDivisor, kVersionBlockBytesMin));
+}
 
 /// After a full disk RocksDB would resume on a thread of its own, whatever max_bgerror_resume_count says.
 class NoAutomaticResume final : public rocksdb::EventListener {
@@ -112,7 +134,7 @@ rocksdb::DBOptions MakeDbOptions(const EngineOptions& options, rocksdb::Env* env
   db.max_manifest_file_size = options.manifest_bytes_max;
   db.writable_file_max_buffer_size = size_t{64} << 10;
   db.compaction_readahead_size = options.compaction_readahead_bytes;
-  db.bytes_per_sync = 0;
+  db.bytes_per_sync = uint64_t{1} << 20;  // Else a paced table would still reach the disk all at once.
   db.write_dbid_to_manifest = false;
   if (options.counts_hits) {
     db.statistics = rocksdb::CreateDBStatistics();
@@ -140,7 +162,7 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const EngineOptions& options, Col
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = cache;
   table.no_block_cache = cache == nullptr;
-  table.block_size = options.block_bytes;
+  table.block_size = BlockBytesOf(options, column_family);
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kBloomBitsPerKey));
   table.cache_index_and_filter_blocks = false;  // Always in memory, so a miss in a Bloom filter needs no disk.
   PinTableFormat(table);
@@ -164,6 +186,7 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const EngineOptions& options, Col
         rocksdb::kNoCompression, rocksdb::kNoCompression, kZstd, kZstd, kZstd, kZstd, kZstd};
     family.blob_compression_type = kZstd;
   }
+  if (column_family == ColumnFamily::kWrite) family.prefix_extractor = std::make_shared<KeyWithoutVersion>();
   if (HasLargeValues(column_family)) KeepLargeValuesApart(options, cache, family);
   return family;
 }
@@ -172,6 +195,7 @@ rocksdb::ReadOptions WalkOptions() {
   rocksdb::ReadOptions read;
   DisableAutomaticReadaheadSize(read);
   read.ignore_range_deletions = true;
+  read.total_order_seek = true;
   return read;
 }
 

@@ -17,7 +17,8 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const EngineOptions& options, Col
 bool HasLargeValues(ColumnFamily family);
 /// For every iterator of the engine. The engine writes no range tombstones, and iterators must not look for any: with
 /// them, RocksDB 7.8 steps over a table whose first block cannot be read and reports success
-/// (docs/internals/decisions/0004).
+/// (docs/internals/decisions/0004). They must also ignore the prefix filters, or a seek silently leaves out the tables
+/// that lack its key.
 rocksdb::ReadOptions WalkOptions();
 std::shared_ptr<rocksdb::Cache> MakeBlockCache(const EngineOptions& options);
 

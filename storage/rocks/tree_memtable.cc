@@ -140,10 +140,9 @@ class TreeMemTableFactory final : public rocksdb::MemTableRepFactory {
  public:
   using MemTableRepFactory::CreateMemTableRep;
   rocksdb::MemTableRep* CreateMemTableRep(const rocksdb::MemTableRep::KeyComparator& /*comparator*/,
-                                          rocksdb::Allocator* allocator, const rocksdb::SliceTransform* prefixes,
+                                          rocksdb::Allocator* allocator, const rocksdb::SliceTransform* /*prefixes*/,
                                           rocksdb::Logger* /*logger*/) override {
-    ORRERY_ASSERT(prefixes == nullptr);
-    return new TreeMemTable(allocator);
+    return new TreeMemTable(allocator);  // Its total order serves seeks by prefix too.
   }
   const char* Name() const override { return "OrreryTreeMemTable"; }
 };

@@ -33,6 +33,9 @@ class SimHarness final : public EngineHarness {
   /// From the next open on.
   void UseOptions(const EngineOptions& options) { options_ = options; }
 
+  /// The share of reads on the loop that find their block in the page cache. At first, none do.
+  void SetPageCacheHits(double share) { page_cache_hits_ = share; }
+
   /// Before the first open.
   void Encrypt();
 
@@ -53,6 +56,8 @@ class SimHarness final : public EngineHarness {
   sim::SimDisk disk_;
   TestProbes probes_;
   uint64_t boots_ = 0;
+  double page_cache_hits_ = 0;
+  Random page_cache_random_ = random_.Split("page cache");
   Status exit_reason_;
 };
 

@@ -107,7 +107,7 @@ class NoRocks final : public RocksHost {
   std::string PathOf(const std::string&) override { ORRERY_UNREACHABLE("no RocksDB here"); }
 
  private:
-  void Enter() override {}
+  void Enter(NoWaitReads* /*reads*/) override {}
   void Leave() override {}
 };
 
