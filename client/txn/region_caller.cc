@@ -79,6 +79,23 @@ Status RegionCaller::Send(const Call& call, const Route& route, Deadline deadlin
   SetKeyspace(keyspace(), call.context);
   StoreId asked;
   bool copied = false;
+  const Duration allowance = patience() + kKeysAllowance * static_cast<int64_t>(call.keys / kKeysPerAllowance);
+  const RegionMember* const local = local_ == nullptr ? nullptr : route->region.MemberOn(local_->id());
+  // Legal: the route may name another store.
+  if (local != nullptr && route->router.Target() == local_->id() &&
+      !runtime_.probes.Buggify("client.txn.not_served_locally", 0.2)) {
+    Name(route->region, *local, call.context);
+    const Status served = local_->Serve(call.method, call.request, call.response,
+                                        deadline.Earlier(Deadline::After(runtime_.clock.Now(), allowance)));
+    if (served.ok() && call.region_error() == nullptr) {
+      ORRERY_PROBE(runtime_.probes, "client.txn.served_locally");
+      if (maybe_done != nullptr) *maybe_done = false;
+      return served;
+    }
+    // What follows is a repetition, which also corrects the route.
+    copied = served.code() != StatusCode::kNotLeader;
+    if (copied) call.context.set_is_retry_request(true);
+  }
   const auto encode = [&](const RequestSender::Attempt& to) -> std::optional<Bytes> {
     const RegionMember* member = to.region.MemberOn(to.store);
     if (member == nullptr) return std::nullopt;
@@ -98,12 +115,11 @@ Status RegionCaller::Send(const Call& call, const Route& route, Deadline deadlin
     const errorpb::Error* error = call.region_error();
     return error == nullptr ? std::nullopt : std::optional(RefusalOf(*error));
   };
-  const RequestSender::Request sending{
-      .method = call.method,
-      .encode = encode,
-      .refusal_in = refusal_in,
-      .patience = patience() + kKeysAllowance * static_cast<int64_t>(call.keys / kKeysPerAllowance),
-      .retry_forgotten = true};
+  const RequestSender::Request sending{.method = call.method,
+                                       .encode = encode,
+                                       .refusal_in = refusal_in,
+                                       .patience = allowance,
+                                       .retry_forgotten = true};
   const SendOutcome outcome = sender_.SendToRegion(route, sending, deadline);
   // The caller may send the same message again.
   if (outcome.failures > 0) call.context.set_is_retry_request(true);

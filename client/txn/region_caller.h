@@ -21,6 +21,18 @@ namespace orrery {
 class RpcClient;
 struct Runtime;
 
+/// A store in the caller's own process.
+class LocalStore {
+ public:
+  virtual ~LocalStore() = default;
+
+  virtual StoreId id() const = 0;
+  /// Serves a request without encoding or sending it. kNotLeader: it does not serve that method this way. After other
+  /// errors the request may have its effect all the same. Suspends.
+  virtual Status Serve(StoreMethod method, const google::protobuf::MessageLite& request,
+                       google::protobuf::MessageLite& response, Deadline deadline) = 0;
+};
+
 /// Brings requests about transactional keys to whoever leads their regions. Every such request may be repeated without
 /// harm, so it is sent until somebody answers. Many fibers may share one; all public functions but NewBackoff suspend.
 class RegionCaller {
@@ -68,6 +80,9 @@ class RegionCaller {
   /// it for each step, so its pauses do not grow with the regions that it has passed. Suspends.
   Status AtPlace(const KeyPlace& place, Deadline deadline, FunctionRef<Status(const Route&)> attempt);
 
+  /// The first attempt at a request goes directly to `store` if that seems to lead the region. It outlives the caller.
+  /// Does not suspend.
+  void set_local_store(LocalStore* store) { local_ = store; }
   Backoff NewBackoff() { return sender_.NewBackoff(); }
   void Pause(Backoff& backoff, Deadline deadline) { sender_.Pause(backoff, deadline); }
 
@@ -109,6 +124,7 @@ class RegionCaller {
   Runtime& runtime_;
   RpcClient& rpc_;
   RequestSender sender_;
+  LocalStore* local_ = nullptr;
   struct {
     StoreId target;
     StoreMethod method = StoreMethod::kKvGet;

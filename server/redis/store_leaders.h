@@ -26,6 +26,10 @@ class StoreLeaders final : public RedisLocalLeaders {
 
   explicit StoreLeaders(const Parts& parts);
 
+  StoreId id() const override;
+  /// Serves the two phases of a commit.
+  Status Serve(StoreMethod method, const google::protobuf::MessageLite& request,
+               google::protobuf::MessageLite& response, Deadline deadline) override;
   std::optional<Replica> Find(ByteView row_key) override;
   Result<Timestamp> TakeTimestamp(Deadline deadline) override;
   Result<std::optional<Bytes>> Get(const Bytes& key, Timestamp at, Deadline deadline) override;

@@ -19,7 +19,9 @@ namespace {
 class ClusterStorage final : public RedisStorage, public RedisOpenTransactions {
  public:
   ClusterStorage(Runtime& runtime, RpcClient& rpc, PdClient& pd, ClientOptions options, RedisLocalLeaders* leaders)
-      : runtime_(runtime), rpc_(rpc), pd_(pd), client_(runtime, rpc, pd, std::move(options)), leaders_(leaders) {}
+      : runtime_(runtime), rpc_(rpc), pd_(pd), client_(runtime, rpc, pd, std::move(options)), leaders_(leaders) {
+    client_.regions().set_local_store(leaders);
+  }
 
   Result<std::unique_ptr<RedisStorageTransaction>> Begin(Deadline deadline) override {
     const ScopedStage stage("timestamp");

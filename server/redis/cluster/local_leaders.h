@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "api/region.h"
+#include "client/txn/region_caller.h"
 #include "server/redis/data/storage.h"
 
 namespace orrery {
@@ -31,10 +32,8 @@ struct RedisLocalCommit {
 /// The regions that this store leads, used without requests. It handles the usual case only. For everything else (a key
 /// that is led elsewhere, a lock, an expired lease, a limit, overload, damage) its functions return kNotLeader and have
 /// no effect: the caller then sends requests, which deal with it. Functions with a deadline suspend.
-class RedisLocalLeaders {
+class RedisLocalLeaders : public LocalStore {
  public:
-  virtual ~RedisLocalLeaders() = default;
-
   struct Replica {
     const Region& region;  ///< Valid until the next suspension.
     StoreId leader;        ///< Invalid if none is known.
