@@ -12,6 +12,8 @@ namespace {
 constexpr double kHotStoreFactor = 1.3;
 /// A move must lower the larger of the two stores' loads by this part: measurements vary.
 constexpr double kHotGainMin = 0.1;
+/// Redis clients draw leaders to their store up to this part of `hot_requests`, so that it does not give them back.
+constexpr double kAttractionMax = 0.8;
 
 struct LoadedRegion {
   const RegionReport* report = nullptr;
@@ -25,28 +27,11 @@ struct StoreLoad {
   bool is_involved = false;                ///< In an operator of this round.
 };
 
-/// The store that the region's Redis clients use, if it can lead the region. They do not follow a leader, so any other
-/// one would add a hop and relieve nobody.
+/// The store that the region's Redis clients use, if it can lead the region. Any other leader adds a hop.
 const StoreOutlook* PreferredLeader(const Outlook& outlook, const RegionReport& report, const RegionLoad& load) {
   const RegionMember* const member = report.region.MemberOn(load.origin);
   const StoreOutlook* const store = member == nullptr || member->learner ? nullptr : outlook.Find(load.origin);
   return store != nullptr && store->TakesLeaders() ? store : nullptr;
-}
-
-void FollowClients(Outlook& outlook) {
-  for (const auto& [id, measured] : outlook.view().activity().loads()) {
-    const RegionLoad& load = measured.load;
-    if (!load.origin.valid()) continue;
-    const RegionReport* const report = outlook.view().regions().Find(id);
-    outlook.Spend(kStepsPerRegion);
-    if (report == nullptr || report->Leader() == nullptr || outlook.LoadOf(*report) == 0) continue;
-    const StoreOutlook* const to = PreferredLeader(outlook, *report, load);
-    if (to == nullptr || to->life == report->Leader()->life || !IsSettled(outlook, *report)) continue;
-    outlook.Add({.region = id,
-                 .purpose = Purpose::kBalance,
-                 .reason = "is used by the Redis clients of " + Name(load.origin),
-                 .steps = {TransferLeader(to->life)}});
-  }
 }
 
 /// The coolest first.
@@ -62,7 +47,6 @@ std::vector<StoreLoad> LoadsOfStores(const Outlook& outlook) {
     const auto leader = by_store.find(report->Leader()->life.store);
     if (leader == by_store.end()) continue;
     leader->second.per_second += static_cast<double>(load.load.per_second);
-    if (PreferredLeader(outlook, *report, load.load) != nullptr) continue;
     leader->second.regions.push_back({.report = report, .load = &load.load});
   }
   std::vector<StoreLoad> loads;
@@ -73,6 +57,33 @@ std::vector<StoreLoad> LoadsOfStores(const Outlook& outlook) {
   }
   std::ranges::stable_sort(loads, {}, &StoreLoad::per_second);
   return loads;
+}
+
+/// A busy store takes a region only if it is then about as loaded as the present leader is now. Relieve needs a larger
+/// difference, so the two never undo each other.
+void FollowClients(Outlook& outlook, const std::vector<StoreLoad>& loads) {
+  const double room = outlook.view().policy().hot_requests * kAttractionMax;
+  std::map<StoreId, double> expected;
+  for (const StoreLoad& load : loads) expected[load.store->life.store] = load.per_second;
+  for (const auto& [id, measured] : outlook.view().activity().loads()) {
+    const RegionLoad& load = measured.load;
+    if (!load.origin.valid()) continue;
+    const RegionReport* const report = outlook.view().regions().Find(id);
+    outlook.Spend(kStepsPerRegion);
+    if (report == nullptr || report->Leader() == nullptr || outlook.LoadOf(*report) == 0) continue;
+    const StoreOutlook* const to = PreferredLeader(outlook, *report, load);
+    if (to == nullptr || to->life == report->Leader()->life || !IsSettled(outlook, *report)) continue;
+    const auto requests = static_cast<double>(load.per_second);
+    double& to_load = expected[to->life.store];
+    double& from_load = expected[report->Leader()->life.store];
+    if (to_load + requests > std::max(room, std::max(from_load, requests) + requests * kHotGainMin / 2)) continue;
+    to_load += requests;
+    from_load -= requests;
+    outlook.Add({.region = id,
+                 .purpose = Purpose::kBalance,
+                 .reason = "is used by the Redis clients of " + Name(load.origin),
+                 .steps = {TransferLeader(to->life)}});
+  }
 }
 
 /// Makes `to` the leader of one of the regions of `from`, if that leaves it cooler than `from` is now.
@@ -107,6 +118,8 @@ std::optional<Operator> SplitHottest(const Outlook& outlook, const StoreLoad& fr
     const RegionReport* report = each.report;
     const RegionLoad& load = *each.load;
     if (load.per_second < policy.hot_requests) break;
+    // Its clients stay at one store, where a command over both parts would cost far more than it does now.
+    if (PreferredLeader(outlook, *report, load) != nullptr) continue;
     if (!policy.adapt_raw && !HoldsTransactions(report->region)) continue;
     if (load.split_key <= report->region.begin || !report->region.Contains(load.split_key)) continue;
     return Operator{.region = report->region.id,
@@ -137,9 +150,9 @@ std::optional<Operator> CoolDown(const Outlook& outlook, StoreLoad& from, std::v
 void PlanHot(Outlook& outlook) {
   const ClusterView& view = outlook.view();
   if (view.policy().hot_requests == 0 || view.activity().loads().empty()) return;
-  FollowClients(outlook);
-  if (view.activity().is_settling()) return;
   std::vector<StoreLoad> loads = LoadsOfStores(outlook);
+  FollowClients(outlook, loads);
+  if (view.activity().is_settling()) return;
   double average = 0;
   for (const StoreLoad& load : loads) average += load.per_second / static_cast<double>(loads.size());
   const double limit = std::max<double>(view.policy().hot_requests, average * kHotStoreFactor);

@@ -235,6 +235,7 @@ class Parser {
     }
     config_.redis_simple_layout = reader.Flag("simple_layout", false);
     config_.redis_standalone = reader.Flag("standalone", false);
+    config_.redis_spread_slots = reader.Flag("spread_slots", false);
     ReadNonEmpty(reader, "password_file", config_.redis_password_file);
     return reader.Finish();
   }

@@ -61,6 +61,7 @@ Result<StoreConfig> ClusterConfig::ForStore(StoreId id, StartMode start) const {
   config.redis_redeliver_prefixes = redis_redeliver_prefixes;
   config.redis_simple_layout = redis_simple_layout;
   config.redis_standalone = redis_standalone;
+  config.redis_spread_slots = redis_spread_slots;
   config.start = start;
   config.stores_data = found->stores_data;
   config.options = options;

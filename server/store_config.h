@@ -173,6 +173,7 @@ struct StoreConfig {
   std::vector<std::string> redis_redeliver_prefixes = {};
   bool redis_simple_layout = false;
   bool redis_standalone = false;
+  bool redis_spread_slots = false;
   /// Called once the data directory holds this store; an error ends the node. Does not suspend. May be empty.
   std::function<Status()> on_directory_open = nullptr;
 
@@ -212,6 +213,7 @@ struct ClusterConfig {
   std::vector<std::string> redis_redeliver_prefixes = {};
   bool redis_simple_layout = false;
   bool redis_standalone = false;
+  bool redis_spread_slots = false;
   encryption::KeySource master_keys = {};  ///< [encryption]
   std::set<Bytes> split_rows = {};         ///< Row keys at which `ctl init` splits regions. [placement]
   bool allows_plain = false;               ///< Stores that were created without encryption may start. [encryption]

@@ -112,6 +112,7 @@ Status StoreProtocols::ServeRedisClients() {
       .has_reply_parts = [this] { return services_.gate().prepared_version() >= 4; },
       .knows_version = [this] { return services_.gate().knows_version(); },
       .refuses_cluster = config_.redis_standalone,
+      .spreads_slots = config_.redis_spread_slots,
       .reply_bytes_max = config_.options.reply_bytes_max,
       .input_bytes_max = config_.options.buffer_bytes_max,
       .requests = &redis_requests_,

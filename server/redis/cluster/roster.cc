@@ -74,8 +74,7 @@ bool RedisRoster::IsCutOff() const {
 
 /// Stores of 0.2.0 take it for a time, and so arrive at the same order.
 uint64_t RedisRoster::Precedence() const {
-  constexpr int kTimeBits = 48;
-  return (uint64_t{rank_} << kTimeBits) + since_ms_;
+  return (uint64_t{rank_} << RedisStore::kTimeBits) + since_ms_;
 }
 
 Bytes RedisRoster::EncodeStatus() const {

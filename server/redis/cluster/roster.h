@@ -47,6 +47,8 @@ struct RedisStore {
   /// Lower for a better primary: its leader rank, and below that the time since when it has been up with that rank.
   uint64_t precedence = 0;
 
+  static constexpr int kTimeBits = 48;
+  uint64_t rank() const { return precedence >> kTimeBits; }
   bool SharesAddress(const RedisStore& other) const {
     return !host.empty() && host == other.host && port == other.port;
   }

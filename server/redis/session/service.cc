@@ -70,6 +70,7 @@ RedisService::RedisService(Parts parts)
   shared_.has_version_3 = parts_.has_version_3;
   shared_.knows_version = parts_.knows_version;
   shared_.refuses_cluster = parts_.refuses_cluster;
+  shared_.spreads_slots = parts_.spreads_slots;
   shared_.monitor = monitor_.get();
   if (parts_.events == nullptr) events_ = std::make_unique<RedisEventSetting>(parts_.runtime, *parts_.storage);
   shared_.events = events_ == nullptr ? parts_.events : events_.get();

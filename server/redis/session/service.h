@@ -52,6 +52,7 @@ class RedisService {
     /// As RedisShared's.
     std::function<bool()> knows_version = {};
     bool refuses_cluster = false;  ///< As RedisShared's.
+    bool spreads_slots = false;    ///< Likewise.
     /// For all clients together: replies that they have not taken, and input that was not executed.
     size_t reply_bytes_max = size_t{128} << 20;
     size_t input_bytes_max = size_t{1} << 30;

@@ -9,7 +9,7 @@
 #include "server/redis/commands/subcommands.h"
 
 // What Sentinel and cluster clients ask. Both are shown one primary that has all keys, and the other stores as its
-// replicas: clients of one store share transactions, and a scan over all primaries sees each key once.
+// replicas, unless the slots are spread (docs/internals/decisions/0024-redis-over-many-stores.md).
 
 namespace orrery {
 namespace {
@@ -109,64 +109,92 @@ int64_t SlotOf(ByteView key) {
   return crc % kSlots;
 }
 
-void WriteSlots(RedisCall& call, const std::vector<RedisStore>& stores) {
-  RespWriter& reply = call.reply;
-  reply.Array(1);
-  reply.Array(2 + stores.size());
-  reply.Integer(0);
-  reply.Integer(kSlots - 1);
-  for (const RedisStore& store : stores) {
-    reply.Array(4);
-    reply.Bulk(store.host);
-    reply.Integer(store.port);
-    reply.Bulk(NodeName(store.id));
-    reply.Map(0);
-  }
+/// A range of slots, both ends included.
+struct SlotRange {
+  int64_t first = 0;
+  int64_t last = 0;
+  std::vector<RedisStore> stores;  ///< Its primary first.
+};
+
+/// `stores` are up, and the best primary comes first. Spread slots go to all stores of its rank.
+std::vector<SlotRange> AssignSlots(std::vector<RedisStore> stores, bool spreads) {
+  std::vector<SlotRange> ranges;
+  if (stores.empty()) return ranges;
+  const int64_t count = spreads ? std::ranges::count(stores, stores.front().rank(), &RedisStore::rank) : 1;
+  // A restart then changes the ranges only while it lasts.
+  std::ranges::sort(stores.begin(), stores.begin() + count, {}, &RedisStore::id);
+  for (int64_t i = 0; i < count; ++i) ranges.push_back({kSlots * i / count, kSlots * (i + 1) / count - 1, {}});
+  for (size_t i = 0; i < stores.size(); ++i) ranges[i % ranges.size()].stores.push_back(std::move(stores[i]));
+  return ranges;
 }
 
-void WriteShards(RedisCall& call, const std::vector<RedisStore>& stores) {
+void WriteSlots(RedisCall& call, const std::vector<SlotRange>& ranges) {
   RespWriter& reply = call.reply;
-  reply.Array(1);
-  reply.Map(2);
-  reply.Bulk("slots");
-  reply.Array(2);
-  reply.Integer(0);
-  reply.Integer(kSlots - 1);
-  reply.Bulk("nodes");
-  reply.Array(stores.size());
-  for (const RedisStore& store : stores) {
-    reply.Map(7);
-    for (const Bytes& word : std::vector<Bytes>{"id", NodeName(store.id), "port"}) reply.Bulk(word);
-    reply.Integer(store.port);
-    const Bytes role = store.id == stores.front().id ? "master" : "replica";
-    for (const Bytes& word : std::vector<Bytes>{"ip", store.host, "endpoint", store.host, "role", role}) {
-      reply.Bulk(word);
+  reply.Array(ranges.size());
+  for (const auto& [first, last, stores] : ranges) {
+    reply.Array(2 + stores.size());
+    reply.Integer(first);
+    reply.Integer(last);
+    for (const RedisStore& store : stores) {
+      reply.Array(4);
+      reply.Bulk(store.host);
+      reply.Integer(store.port);
+      reply.Bulk(NodeName(store.id));
+      reply.Map(0);
     }
-    reply.Bulk("replication-offset");
-    reply.Integer(0);
-    reply.Bulk("health");
-    reply.Bulk("online");
   }
 }
 
-void WriteNodes(RedisCall& call, const std::vector<RedisStore>& stores) {
+void WriteShards(RedisCall& call, const std::vector<SlotRange>& ranges) {
+  RespWriter& reply = call.reply;
+  reply.Array(ranges.size());
+  for (const auto& [first, last, stores] : ranges) {
+    reply.Map(2);
+    reply.Bulk("slots");
+    reply.Array(2);
+    reply.Integer(first);
+    reply.Integer(last);
+    reply.Bulk("nodes");
+    reply.Array(stores.size());
+    for (const RedisStore& store : stores) {
+      reply.Map(7);
+      for (const Bytes& word : std::vector<Bytes>{"id", NodeName(store.id), "port"}) reply.Bulk(word);
+      reply.Integer(store.port);
+      const Bytes role = store.id == stores.front().id ? "master" : "replica";
+      for (const Bytes& word : std::vector<Bytes>{"ip", store.host, "endpoint", store.host, "role", role}) {
+        reply.Bulk(word);
+      }
+      reply.Bulk("replication-offset");
+      reply.Integer(0);
+      reply.Bulk("health");
+      reply.Bulk("online");
+    }
+  }
+}
+
+void WriteNodes(RedisCall& call, const std::vector<SlotRange>& ranges) {
   std::string text;
-  for (const RedisStore& store : stores) {
-    const bool primary = store.id == stores.front().id;
-    text += fmt::format("{} {}:{}@0 {}{} 0 0 1 connected{}\n", NodeName(store.id), store.host, store.port,
-                        store.id == OwnStoreId(call) ? "myself," : "",
-                        primary ? "master -" : "slave " + NodeName(stores.front().id), primary ? " 0-16383" : "");
+  for (const auto& [first, last, stores] : ranges) {
+    for (const RedisStore& store : stores) {
+      const bool primary = store.id == stores.front().id;
+      text += fmt::format("{} {}:{}@0 {}{} 0 0 1 connected{}\n", NodeName(store.id), store.host, store.port,
+                          store.id == OwnStoreId(call) ? "myself," : "",
+                          primary ? "master -" : "slave " + NodeName(stores.front().id),
+                          primary ? fmt::format(" {}-{}", first, last) : "");
+    }
   }
   call.reply.Verbatim(text);
 }
 
-void WriteClusterInfo(RedisCall& call, const std::vector<RedisStore>& stores) {
-  const bool ok = !stores.empty();
-  call.reply.Verbatim(
-      fmt::format("cluster_state:{}\r\ncluster_slots_assigned:{}\r\ncluster_slots_ok:{}\r\ncluster_slots_pfail:0\r\n"
-                  "cluster_slots_fail:{}\r\ncluster_known_nodes:{}\r\ncluster_size:1\r\ncluster_current_epoch:1\r\n"
-                  "cluster_my_epoch:1\r\n",
-                  ok ? "ok" : "fail", kSlots, ok ? kSlots : 0, ok ? 0 : kSlots, ok ? stores.size() : 1));
+void WriteClusterInfo(RedisCall& call, const std::vector<SlotRange>& ranges) {
+  const bool ok = !ranges.empty();
+  size_t stores = 0;
+  for (const SlotRange& range : ranges) stores += range.stores.size();
+  call.reply.Verbatim(fmt::format(
+      "cluster_state:{}\r\ncluster_slots_assigned:{}\r\ncluster_slots_ok:{}\r\ncluster_slots_pfail:0\r\n"
+      "cluster_slots_fail:{}\r\ncluster_known_nodes:{}\r\ncluster_size:{}\r\ncluster_current_epoch:1\r\n"
+      "cluster_my_epoch:1\r\n",
+      ok ? "ok" : "fail", kSlots, ok ? kSlots : 0, ok ? 0 : kSlots, ok ? stores : 1, ok ? ranges.size() : 1));
 }
 
 Status Cluster(RedisCall& call) {
@@ -188,7 +216,7 @@ Status Cluster(RedisCall& call) {
   std::vector<RedisStore> stores = SurveyStores(call);
   std::erase_if(stores, [](const RedisStore& store) { return !store.up; });
   if (stores.empty() && write != WriteClusterInfo) return RedisError("CLUSTERDOWN The cluster is down");
-  write(call, stores);
+  write(call, AssignSlots(std::move(stores), call.shared.spreads_slots));
   return Status::Ok();
 }
 
