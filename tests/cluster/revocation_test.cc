@@ -17,6 +17,7 @@
 #include "server/store/access/method_rules.h"
 #include "tests/cluster/secured_scene.h"
 #include "txn/coprocessor/dag.h"
+#include "workloads/access/tenants.h"
 
 namespace orrery::revocation_test {
 namespace {
@@ -483,9 +484,44 @@ TEST_CASE("Revocation: every Redis subscription and blocking command") {
         CAPTURE(heard);
         CHECK((heard.find(kNews) != std::string::npos) == (loss == Loss::kOtherRole));
         // The cached key must not be used again.
-        if (heard.starts_with("tracking") && loss != Loss::kOtherRole) CHECK(heard == "tracking: [invalidate nil]");
+        const bool caches = name == "tracking" || name == "broadcast";
+        if (caches && loss != Loss::kOtherRole) CHECK(heard == name + ": [invalidate nil]");
       }
     }
+  };
+  WithStage(story, true);
+}
+
+TEST_CASE("Revocation: a cache is emptied when a password changes, at the next login, and when rights return") {
+  const auto story = [](Stage& stage) {
+    const auto set_password = [&](const std::string& password) {
+      accesspb::Change change;
+      change.set_kind(accesspb::Change::SET_PASSWORD);
+      change.set_name("ops");
+      accesspb::PasswordHash& hash = *change.mutable_password();
+      hash.set_salt("salt of " + password);
+      hash.set_iterations(2);
+      hash.set_key(SimulatedPasswordKey(password, hash.salt(), hash.iterations()));
+      stage.scene.Apply(change);
+    };
+    stage.Grant(false);
+    set_password("the first password");
+    RedisVisit cached = stage.VisitRedis("ops");
+    REQUIRE(cached.Ask({"AUTH", "ops", "the first password"}, stage.Soon()).ok());
+    REQUIRE(cached.Ask({"CLIENT", "TRACKING", "ON", "BCAST"}, stage.Soon()).ok());
+    CHECK(HeardBy(stage, cached, seconds(3)).empty());
+    set_password("the second password");
+    CHECK(HeardBy(stage, cached, seconds(3)) == "[invalidate nil]");
+    REQUIRE(cached.Ask({"AUTH", "ops", "the second password"}, stage.Soon()).value().Is("OK"));
+    CHECK(HeardBy(stage, cached, seconds(3)) == "[invalidate nil]");
+    stage.Revoke(Loss::kRole);
+    CHECK(HeardBy(stage, cached, seconds(3)) == "[invalidate nil]");
+    accesspb::Change change;
+    change.set_kind(accesspb::Change::GRANT_ROLES);
+    change.set_name("ops");
+    change.add_roles("ops");
+    stage.scene.Apply(change);
+    CHECK(HeardBy(stage, cached, seconds(3)) == "[invalidate nil]");
   };
   WithStage(story, true);
 }

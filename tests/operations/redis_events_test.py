@@ -77,7 +77,7 @@ class Checks:
         reads = ["GET a", "MULTI", "PTTL b", "GET c", "EXEC", "GET d"]
         opting_in = self.connect(0, "HELLO 3", "CLIENT TRACKING ON OPTIN", reads[0], "CLIENT CACHING YES", *reads[1:])
         opting_out = self.connect(0, "HELLO 3", "CLIENT TRACKING ON OPTOUT", reads[0], "CLIENT CACHING NO", *reads[1:])
-        broadcast = self.connect(0, "HELLO 3", "CLIENT TRACKING ON BCAST PREFIX d PREFIX b")
+        broadcast = self.connect(0, "HELLO 3", "CLIENT TRACKING ON BCAST PREFIX d PREFIX b", "MGET a b")
         stopped = self.connect(0, "HELLO 3", "CLIENT TRACKING ON", "GET a", "CLIENT TRACKING OFF")
         redirected = self.connect(0)
         self.connect(0, f"CLIENT TRACKING ON REDIRECT {redirected('CLIENT', 'ID')}", "GET c")

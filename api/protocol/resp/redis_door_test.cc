@@ -19,15 +19,26 @@ namespace {
 const NodeId kServer(1);
 const NodeId kClient(2);
 
-/// Says back the first word. "wait" waits for an hour, "end" ends the connection.
+/// Says back the first word. "wait" waits for an hour, "end" ends the connection. "slow" takes a second, at the start
+/// of which an invalidation and another message come. "halves" does the same in the middle of its answer.
 class Echo final : public RedisSession {
  public:
-  explicit Echo(std::string& events) : events_(events) {}
+  Echo(Runtime& runtime, std::string& events) : runtime_(runtime), events_(events) {}
   bool Answer(std::vector<RespCommand> commands, RedisClient& client, RespWriter& reply) override {
     return std::all_of(commands.begin(), commands.end(),
                        [&](const RespCommand& command) { return AnswerOne(command, client, reply); });
   }
   bool AnswerOne(const RespCommand& command, RedisClient& client, RespWriter& reply) {
+    if (!client.EndAnswer()) return false;
+    if (command.front() == "halves") {
+      reply.Array(1);
+      if (!client.SendPart()) return false;
+    }
+    if (command.front() == "slow" || command.front() == "halves") {
+      client.Tell({.invalidates = true}, [](RespWriter& told) { told.Simple("invalidation"); });
+      client.Tell({}, [](RespWriter& told) { told.Simple("message"); });
+      runtime_.scheduler.SleepFor(seconds(1));
+    }
     if (command.front() == "wait") {
       Condition never;
       const bool there = client.WaitFor(
@@ -40,6 +51,7 @@ class Echo final : public RedisSession {
   }
 
  private:
+  Runtime& runtime_;
   std::string& events_;
 };
 
@@ -51,7 +63,7 @@ class DoorWorld : public sim::RecorderWorld {
           .connections_max = 2,
           .connection = {.patience = seconds(5), .ahead_bytes_max = 1 << 20, .overflow_timeout = seconds(2)}};
       door = std::move(RedisDoor::Open(
-                           runtime, "0.0.0.0:6379", [&] { return std::make_unique<Echo>(events); }, options)
+                           runtime, "0.0.0.0:6379", [&] { return std::make_unique<Echo>(runtime, events); }, options)
                            .value());
     });
   }
@@ -89,6 +101,19 @@ TEST_CASE("RedisDoor: answers a pipeline in order, and ends where the session sa
   DoorWorld test;
   CHECK(test.Ask("a b\r\n*1\r\n$1\r\nc\r\nend\r\nd\r\n") == "$1\r\na\r\n$1\r\nc\r\n$3\r\nend\r\n");
   CHECK(test.door->connections() == 0);
+}
+
+TEST_CASE("RedisDoor: an invalidation passes a running command, and is repeated behind its answer") {
+  DoorWorld test;
+  CHECK(test.Ask("a\r\nslow\r\nend\r\n") ==
+        "$1\r\na\r\n+invalidation\r\n$4\r\nslow\r\n+invalidation\r\n+message\r\n$3\r\nend\r\n");
+  CHECK(test.Ask("slow\r\n", milliseconds(800)) == "+invalidation\r\n");
+}
+
+TEST_CASE("RedisDoor: nothing comes between the parts of an answer") {
+  DoorWorld test;
+  CHECK(test.Ask("halves\r\nslow\r\n", milliseconds(1800)) ==
+        "*1\r\n$6\r\nhalves\r\n+invalidation\r\n+message\r\n+invalidation\r\n");
 }
 
 std::string Repeated(const std::string& text, size_t times) {

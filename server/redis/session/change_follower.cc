@@ -22,8 +22,8 @@ constexpr TunableDuration kFollowerPatience("timeout.redis.feed", seconds(2), mi
 constexpr Duration kTimeSampleInterval = milliseconds(500);
 constexpr Duration kEventReminderInterval = seconds(2);
 constexpr Duration kCacheExpiryTick = milliseconds(50);
-/// All caches are emptied whenever the feed may have withheld a commit for so long.
-constexpr TunableDuration kCacheStalenessMax("timeout.redis.cache_staleness", seconds(4), milliseconds(100));
+/// All caches are emptied whenever the feed may have withheld a commit for so long. Clients learn of it within 4 s.
+constexpr TunableDuration kCacheStalenessMax("timeout.redis.cache_staleness", milliseconds(3800), milliseconds(100));
 constexpr std::string_view kNotificationChannels = "__key";
 
 }  // namespace

@@ -135,7 +135,7 @@ void RedisTracking::OnOwnWrite(uint64_t client, const Bytes& place) {
   if (has_read) bytes_ -= kTrackedClientBytes;
   // The feed broadcasts it too, which is enough for another connection.
   const bool listens = mode->redirect == 0 && IsBroadcast(*mode, KeyAtPlace(place));
-  if ((has_read || listens) && MayRead(client, place)) Send(client, &place);
+  if ((has_read || listens || invalidating_ > 0) && MayRead(client, place)) Send(client, &place);
 }
 
 void RedisTracking::Invalidate(const Bytes& place) {
@@ -143,26 +143,29 @@ void RedisTracking::Invalidate(const Bytes& place) {
   if (entry.empty()) return;
   expiries_.erase({entry.mapped().expires_ms, place});
   bytes_ -= TrackedKeyBytes(place) + entry.mapped().clients.size() * kTrackedClientBytes;
+  ++invalidating_;
   for (const uint64_t client : entry.mapped().clients) {
     if (reading_.contains(client) && MayRead(client, place)) Send(client, &place);
     YieldAfterWork();
   }
+  --invalidating_;
 }
 
 void RedisTracking::InvalidateAll() {
   auto entries = std::exchange(entries_, {});
   auto expiries = std::exchange(expiries_, {});
   bytes_ = 0;
+  ++invalidating_;
   for (const auto* modes : {&reading_, &broadcasting_}) ForEachClient(*modes, [&](uint64_t id) { Send(id, nullptr); });
+  --invalidating_;
   ClearInSlices(entries);
   ClearInSlices(expiries);
 }
 
 void RedisTracking::Send(uint64_t client, const Bytes* place, bool reveals) {
-  RedisTrackingMode* const mode = ModeOf(client);
+  const RedisTrackingMode* const mode = ModeOf(client);
   if (mode == nullptr) return;
   const bool is_lost = mode->redirect != 0 && !shared_.peers.contains(mode->redirect);
-  mode->has_lost_redirect |= is_lost;
   const RedisPeer& peer = shared_.peers.at(is_lost || mode->redirect == 0 ? client : mode->redirect);
   if (peer.protocol == 2 && (is_lost || mode->redirect == 0 || !peer.has_channels())) return;
   if (shared_.probes != nullptr) ORRERY_PROBE(*shared_.probes, "redis.tracking.invalidated");

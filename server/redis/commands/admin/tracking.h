@@ -22,7 +22,6 @@ struct RedisTrackingMode {
   uint64_t redirect = 0;          ///< The connection that gets its invalidations; 0: its own.
   std::set<Bytes> prefixes = {};  ///< If it broadcasts. None begins another.
   bool has_chosen = false;        ///< CLIENT CACHING applies to its next command.
-  bool has_lost_redirect = false;
   std::optional<std::shared_ptr<const Rights>> rights = {};  ///< As of the last review. Null: it had none.
 };
 
@@ -84,6 +83,7 @@ class RedisTracking {
   std::set<std::pair<uint64_t, Bytes>> expiries_;
   size_t bytes_ = 0;
   uint64_t entries_made_ = 0;
+  uint32_t invalidating_ = 0;       ///< Calls that have removed entries, and may not have told all their clients yet.
   uint64_t reviewed_revision_ = 0;  ///< As Authority::Revision().
 };
 

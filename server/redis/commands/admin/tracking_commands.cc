@@ -105,7 +105,7 @@ Status ChooseCaching(const RedisCall& call, RedisTrackingMode* mode) {
   return Status::Ok();
 }
 
-void WriteTrackingInfo(const RedisTrackingMode* tracks, RespWriter& reply) {
+void WriteTrackingInfo(const RedisTrackingMode* tracks, const RedisShared& shared, RespWriter& reply) {
   const RedisTrackingMode mode = tracks == nullptr ? RedisTrackingMode() : *tracks;
   const bool opts_in = mode.reads == TrackedReads::kOptIn;
   std::vector<std::string_view> flags = {tracks == nullptr ? "off" : "on"};
@@ -113,7 +113,7 @@ void WriteTrackingInfo(const RedisTrackingMode* tracks, RespWriter& reply) {
   if (mode.reads != TrackedReads::kAll) flags.emplace_back(opts_in ? "optin" : "optout");
   if (mode.has_chosen) flags.emplace_back(opts_in ? "caching-yes" : "caching-no");
   if (mode.skips_own_writes) flags.emplace_back("noloop");
-  if (mode.has_lost_redirect) flags.emplace_back("broken_redirect");
+  if (mode.redirect != 0 && !shared.peers.contains(mode.redirect)) flags.emplace_back("broken_redirect");
   reply.Map(3);
   reply.Bulk("flags");
   reply.Set(flags.size());
@@ -133,12 +133,9 @@ Status RunRedisTracking(RedisCall& call) {
   if (IsWord(what, "GETREDIR") && call.size() == 2) {
     call.reply.Integer(mode == nullptr ? -1 : static_cast<int64_t>(mode->redirect));
   } else if (IsWord(what, "TRACKINGINFO") && call.size() == 2) {
-    WriteTrackingInfo(mode, call.reply);
-  } else if (IsWord(what, "TRACKING") && call.size() >= 3) {
-    ORRERY_RETURN_IF_ERROR(SetTracking(call));
-    call.reply.Ok();
-  } else if (IsWord(what, "CACHING") && call.size() == 3) {
-    ORRERY_RETURN_IF_ERROR(ChooseCaching(call, mode));
+    WriteTrackingInfo(mode, call.shared, call.reply);
+  } else if (IsWord(what, "TRACKING") ? call.size() >= 3 : IsWord(what, "CACHING") && call.size() == 3) {
+    ORRERY_RETURN_IF_ERROR(IsWord(what, "TRACKING") ? SetTracking(call) : ChooseCaching(call, mode));
     call.reply.Ok();
   } else {
     return RedisBadSubcommand(call);
