@@ -82,6 +82,15 @@ TEST_CASE("Redis sabotage: a client that caches is not tracked") {
   CHECK(RedisViolation({CacheOperations::kKind}, "CLIENT", turn_off) == "redis-cache");
 }
 
+TEST_CASE("Redis sabotage: drawn keys are not broadcast, or a client's own writes are invalidated late") {
+  const auto other_prefix = [](RedisWords& words) {
+    if (words.back().ends_with("drawn/")) words.back() += "other";
+  };
+  CHECK(RedisViolation({CacheOperations::kKind}, "CLIENT", other_prefix) == "redis-cache-stale");
+  const auto late = [](RedisWords& words) { words.emplace_back("NOLOOP"); };
+  CHECK(RedisViolation({CacheOperations::kKind}, "CLIENT", late) == "redis-cache-own-write");
+}
+
 TEST_CASE("Redis sabotage: a finalized cluster asks for an upgrade") {
   const auto refuse = [](RedisWords& words) {
     words = {"EVAL", "return {err = 'ERR this needs cluster version 3: run `orrery ctl upgrade finalize`'}", "0"};

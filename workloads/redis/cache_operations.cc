@@ -12,15 +12,14 @@
 #include "server/redis/commands/arguments.h"
 #include "workloads/admin/cluster_observer.h"
 #include "workloads/admin/undisturbed.h"
+#include "workloads/redis/cache_bounds.h"
+#include "workloads/redis/link.h"
 
 namespace orrery {
 namespace {
 
 constexpr double kTurnsEventsOnShare = 0.3;
-constexpr Duration kCachePoll = milliseconds(100);
-constexpr Duration kCachePollPatience = milliseconds(500);
-/// The documented four seconds on a store's slow clock, and the interval at which it looks at that.
-constexpr Duration kStaleCacheMax = milliseconds(4400);
+constexpr double kDrawnCommandsShare = 0.6;
 /// A store that has missed the setting for notifications learns it within a few seconds.
 constexpr Duration kEventSettingSpreads = seconds(5);
 /// Longer than a lock that is left behind holds the feed back.
@@ -84,21 +83,14 @@ class CacheOperations::Trial {
 
   /// kVersionMismatch: the cluster is not upgraded.
   Status Prepare(RedisVisit& reader, RedisVisit& writer) {
-    const auto outcome_of = [](const RedisAnswer& reply) {
-      const bool needs_upgrade = reply.text.starts_with("ERR ") && reply.text.find("cluster version") != Bytes::npos;
-      return needs_upgrade ? Status(StatusCode::kVersionMismatch, reply.text) : reply.Outcome();
-    };
     ORRERY_RETURN_IF_ERROR(reader.Ask({"HELLO", "3"}, access_.deadline).status());
     RedisWords tracking = {"CLIENT", "TRACKING", "ON"};
     if (random_.Chance(0.3)) tracking.insert(tracking.end(), {"BCAST", "PREFIX", key_});
-    ORRERY_RETURN_IF_ERROR(reader.Send({tracking}, access_.deadline));
-    ORRERY_ASSIGN_OR_RETURN(const RedisAnswer tracks, reader.TakeAnswer(access_.deadline));
-    ORRERY_RETURN_IF_ERROR(outcome_of(tracks));
+    ORRERY_RETURN_IF_ERROR(AskUpgradedCluster(reader, tracking, access_.deadline));
     all_.announces_ |= random_.Chance(kTurnsEventsOnShare);
     if (!all_.announces_) return Status::Ok();
-    ORRERY_RETURN_IF_ERROR(writer.Send({{"CONFIG", "SET", "notify-keyspace-events", "KA"}}, access_.deadline));
-    ORRERY_ASSIGN_OR_RETURN(const RedisAnswer set, writer.TakeAnswer(access_.deadline));
-    ORRERY_RETURN_IF_ERROR(outcome_of(set));
+    const RedisWords announce = {"CONFIG", "SET", "notify-keyspace-events", "KA"};
+    ORRERY_RETURN_IF_ERROR(AskUpgradedCluster(writer, announce, access_.deadline));
     listens_ = true;
     ORRERY_RETURN_IF_ERROR(reader.Send({{"SUBSCRIBE", "__keyspace@0__:" + key_}}, access_.deadline));
     return TakeReply(reader, access_.deadline).status();
@@ -181,7 +173,9 @@ class CacheOperations::Trial {
 
 Status CacheOperations::Run(const Access& access, const Operation& operation) {
   const Bytes key = prefix_ + std::to_string(ValueNumber(access.client.index, operation.ordinal)) + ".";
-  return Trial(*this, access, key, Random(operation.detail)).Run().status();
+  Random random = Random(operation.detail);
+  if (random.Chance(kDrawnCommandsShare)) return CachingClient(access, key + "drawn/", random, drawn_).Run();
+  return Trial(*this, access, key, random).Run().status();
 }
 
 Status CacheOperations::Finish(const Access& access, uint64_t attempt) {
@@ -196,7 +190,9 @@ Status CacheOperations::Finish(const Access& access, uint64_t attempt) {
 }
 
 LawReport CacheOperations::Judge() const {
-  return violation_.empty() ? LawReport() : LawReport::Broken("redis-cache", violation_);
+  if (!violation_.empty()) return LawReport::Broken("redis-cache", violation_);
+  if (!drawn_.stale.empty()) return LawReport::Broken("redis-cache-stale", drawn_.stale);
+  return drawn_.own_write.empty() ? LawReport() : LawReport::Broken("redis-cache-own-write", drawn_.own_write);
 }
 
 }  // namespace orrery

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "workloads/redis/caching_client.h"
 #include "workloads/redis/command_operations.h"
 
 namespace orrery {
@@ -9,7 +10,8 @@ namespace orrery {
 /// The operation of RedisWorkload for client-side caching and keyspace notifications. One connection caches a counter
 /// and subscribes to it, while another, at any store, increments it and may let it expire. A stale value is
 /// invalidated before its change is announced, and within the bound. Events come once, in order, and only of commands
-/// that have changed the key. Functions with an Access suspend, and fail as RedisVisit::Ask.
+/// that have changed the key. Other operations run a CachingClient. Functions with an Access suspend, and fail as
+/// RedisVisit::Ask.
 class CacheOperations {
  public:
   using Access = CommandOperations::Access;
@@ -30,6 +32,7 @@ class CacheOperations {
   bool announces_ = false;  ///< Some client has tried to turn notifications on.
   int heard_ = 0;           ///< Trials that have received all their events.
   std::string violation_;
+  CachingClient::Violations drawn_;
 };
 
 }  // namespace orrery

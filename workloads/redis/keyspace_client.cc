@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "runtime/base/probe.h"
-#include "server/redis/commands/arguments.h"
 #include "server/redis/lua/sha1.h"
 #include "workloads/redis/command_grammar.h"
 
@@ -30,16 +29,6 @@ constexpr const char* kRelayScript = R"(
     at = at + count + 1
   end
   return replies)";
-
-Result<uint64_t> TimeIn(const RedisAnswer& reply) {
-  ORRERY_RETURN_IF_ERROR(reply.Outcome());
-  if (reply.parts.size() == 2) {
-    const std::optional<int64_t> whole = ParseInteger(reply.parts[0].text);
-    const std::optional<int64_t> micros = ParseInteger(reply.parts[1].text);
-    if (whole && micros) return static_cast<uint64_t>(*whole * 1000 + *micros / 1000);
-  }
-  return Status(StatusCode::kCorruption, "TIME returned " + reply.ToString());
-}
 
 /// Empty for the type "none".
 RedisWords ReadOfType(const Bytes& type, const Bytes& key) {
@@ -186,8 +175,8 @@ Status KeyspaceClient::Watch(const Context& context, const RedisWords& keys) {
   if (is_denied == std::ranges::all_of(keys, may_read)) {
     Report(DescribeRedisWords(words) + " returned '" + replies[1].ToString() + "', against the user's grants");
   }
-  ORRERY_ASSIGN_OR_RETURN(const uint64_t from_ms, TimeIn(replies[0]));
-  ORRERY_ASSIGN_OR_RETURN(const uint64_t until_ms, TimeIn(replies[2]));
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t from_ms, RedisTimeIn(replies[0]));
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t until_ms, RedisTimeIn(replies[2]));
   for (size_t i = 0; !is_denied && i < keys.size(); ++i)
     watch_->OnWatch(keys[i], invariant_.reference(), from_ms, until_ms);
   return Status::Ok();
@@ -252,7 +241,7 @@ Result<RedisAnswer> KeyspaceClient::SendTransaction(const Context& context, Redi
   }
   if (watch && reply->kind == RedisAnswer::Kind::kNothing) {
     ORRERY_ASSIGN_OR_RETURN(const auto time, context.link.Exchange({RedisWords{"TIME"}}, context.deadline));
-    ORRERY_ASSIGN_OR_RETURN(const uint64_t until_ms, TimeIn(time.front()));
+    ORRERY_ASSIGN_OR_RETURN(const uint64_t until_ms, RedisTimeIn(time.front()));
     ORRERY_PROBE(context.probes, "redis.keyspace.watch_fired");
     Report(watch->JudgeAbort(reference, until_ms));
     return RedisAnswer();
@@ -260,7 +249,7 @@ Result<RedisAnswer> KeyspaceClient::SendTransaction(const Context& context, Redi
   if (reply->parts.size() != request.commands.size()) {
     return Status(StatusCode::kCorruption, "a transaction returned " + Printable(reply->ToString()));
   }
-  ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, TimeIn(reply->parts.front()));
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, RedisTimeIn(reply->parts.front()));
   if (!reference.ExpiriesIn(invariant_.now_ms(), now_ms).empty()) {
     ORRERY_PROBE(context.probes, "redis.keyspace.key_expired");
   }
@@ -298,8 +287,9 @@ Status KeyspaceClient::SendPipeline(const Context& context, const RedisCommands&
   bool is_lost = outcome.code() == StatusCode::kUnknownOutcome && !is_single;
   if (outcome.code() == StatusCode::kUnknownOutcome && is_single) invariant_.OnUnknown(RequestOf(context, commands));
   if (!results.empty()) {
-    const uint64_t from_ms = is_single ? invariant_.now_ms() : TimeIn(replies->front()).value_or(invariant_.now_ms());
-    const Result<uint64_t> until_ms = TimeIn(replies->back());
+    const uint64_t from_ms =
+        is_single ? invariant_.now_ms() : RedisTimeIn(replies->front()).value_or(invariant_.now_ms());
+    const Result<uint64_t> until_ms = RedisTimeIn(replies->back());
     is_lost |=
         !invariant_.OnCommands(executed, results, from_ms, until_ms.ok() ? std::optional(*until_ms) : std::nullopt);
     if (outcome.ok()) outcome = until_ms.status();
@@ -372,7 +362,7 @@ Status KeyspaceClient::TakeInventory(const Context& context) {
     ORRERY_ASSIGN_OR_RETURN(replies, context.link.Transact(request.commands, context.deadline));
     for (const size_t index : type_indexes) types.push_back(replies[index].text);
   }
-  ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, TimeIn(replies[0]));
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, RedisTimeIn(replies[0]));
   const auto written_ms = static_cast<uint64_t>(std::max(replies[1].number, kStampTtlMs) - kStampTtlMs);
   const bool in_doubt = invariant_.in_doubt();
   if (invariant_.OnInventory(request, replies, now_ms, written_ms)) {

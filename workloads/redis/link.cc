@@ -1,6 +1,9 @@
 #include "workloads/redis/link.h"
 
+#include <optional>
 #include <utility>
+
+#include "server/redis/commands/arguments.h"
 
 namespace orrery {
 
@@ -40,6 +43,23 @@ Result<std::vector<RedisAnswer>> RedisLink::Transact(RedisCommands commands, Dea
 Status ClusterErrorIn(const RedisAnswer& reply) {
   const Status outcome = reply.Outcome();
   return outcome.code() == StatusCode::kCorruption ? Status::Ok() : outcome;
+}
+
+Result<uint64_t> RedisTimeIn(const RedisAnswer& reply) {
+  ORRERY_RETURN_IF_ERROR(reply.Outcome());
+  if (reply.parts.size() == 2) {
+    const std::optional<int64_t> whole = ParseInteger(reply.parts[0].text);
+    const std::optional<int64_t> micros = ParseInteger(reply.parts[1].text);
+    if (whole && micros) return static_cast<uint64_t>(*whole * 1000 + *micros / 1000);
+  }
+  return Status(StatusCode::kCorruption, "TIME returned " + reply.ToString());
+}
+
+Status AskUpgradedCluster(RedisVisit& visit, const RedisWords& words, Deadline deadline) {
+  ORRERY_RETURN_IF_ERROR(visit.Send({words}, deadline));
+  ORRERY_ASSIGN_OR_RETURN(const RedisAnswer reply, visit.TakeAnswer(deadline));
+  const bool needs_upgrade = reply.text.starts_with("ERR ") && reply.text.find("cluster version") != Bytes::npos;
+  return needs_upgrade ? Status(StatusCode::kVersionMismatch, reply.text) : reply.Outcome();
 }
 
 }  // namespace orrery

@@ -25,5 +25,9 @@ struct RedisLink {
 
 /// kTimeout for TRYAGAIN and kUnknownOutcome for UNKNOWN; any other error is a reply like all others.
 Status ClusterErrorIn(const RedisAnswer& reply);
+/// Of a reply to TIME, in milliseconds since 1970. Errors as of RedisAnswer::Outcome.
+Result<uint64_t> RedisTimeIn(const RedisAnswer& reply);
+/// As RedisVisit::Ask, for a command that older clusters refuse: kVersionMismatch. Suspends.
+Status AskUpgradedCluster(RedisVisit& visit, const RedisWords& words, Deadline deadline);
 
 }  // namespace orrery

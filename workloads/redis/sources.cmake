@@ -2,7 +2,7 @@
 set(redis_workload_sources
   redis/board_law.cc redis/lock_law.cc redis/queue_law.cc redis/redis_model.cc
   redis/redis_workload.cc redis/several_keys.cc redis/shelf_law.cc
-  redis/broadcast_check.cc redis/cache_operations.cc redis/channel_invariant.cc redis/command_grammar.cc redis/command_operations.cc redis/connection_script.cc
+  redis/broadcast_check.cc redis/cache_operations.cc redis/caching_client.cc redis/channel_invariant.cc redis/command_grammar.cc redis/command_operations.cc redis/connection_script.cc
   redis/keyspace_client.cc redis/keyspace_invariant.cc redis/link.cc redis/reference.cc redis/command_patterns.cc redis/row_check.cc
   redis/group_operations.cc redis/redelivery_operations.cc redis/script_operations.cc redis/stream_invariant.cc redis/wakeup_check.cc
   redis/payload_draws.cc redis/redis_user.cc redis/restricted_operations.cc redis/watch_model.cc
