@@ -95,6 +95,27 @@ TEST_CASE("load: a region that the Redis clients of one store use is led there, 
   CHECK(planned(9000, 4) == "10: split at the given keys;");
 }
 
+TEST_CASE("load: a busy store attracts no leaders for its Redis clients, and does not take back what it gave away") {
+  ViewBuilder b(3, kWithoutBalance);
+  b.Store(1).Store(2).Store(3);
+  AddRange(b, 10, 'a', 'm', {1, 2, 3}, 1);
+  AddRange(b, 11, 'm', 'z', {1, 2, 3}, 1);
+  const auto planned = [&b](uint64_t per_second, uint64_t second_leader) {
+    for (const auto& [region, leader] : {std::pair<uint64_t, uint64_t>{10, 1}, {11, second_leader}}) {
+      const RegionLoad load{.region = RegionId(region), .version = 2, .per_second = per_second, .origin = StoreId(1)};
+      REQUIRE(b.view.HearStore({.life = ViewBuilder::Life(leader), .loads = {load}}).ok());
+    }
+    return Planned(b);
+  };
+  CHECK(planned(1400, 1).empty());
+  CHECK(planned(2000, 1) == "10: let store 2 lead;");
+  b.report.leader = PeerId(2);
+  b.Say();
+  CHECK(planned(2000, 2).empty());
+  CHECK(planned(1300, 2).empty());
+  CHECK(planned(1100, 2) == "11: let store 1 lead;");
+}
+
 TEST_CASE("load: a hot region is split, its parts are spread, and then nothing moves") {
   ViewBuilder b(3, kWithoutBalance);
   b.Store(1).Store(2).Store(3);

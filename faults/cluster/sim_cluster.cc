@@ -195,6 +195,7 @@ StoreConfig SimCluster::ConfigOf(StoreId store, Runtime& runtime) {
     config.placement.split_bytes = kSplitBytes;
     config.redis_password = RedisPassword();
     config.redis_redeliver_prefixes = {std::string(RedeliveryOperations::kRedeliveredPrefix)};
+    config.redis_spread_slots = shape_.options_seed % 2 == 1;
   } else {
     config.doors = shape_.public_addresses.at(store);
   }

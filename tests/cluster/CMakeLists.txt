@@ -23,7 +23,7 @@ orrery_test(orrery_tikv_test
     tikv/call_forwarding_test.cc tikv/timestamp_forwarding_test.cc
   LIBRARIES ${libraries})
 orrery_test(orrery_redis_leader_test SOURCES redis_executor_test.cc redis_leader_test.cc LIBRARIES ${libraries})
-foreach(name IN ITEMS access audit cleanup cluster_page damage half_broken leader_address operations pd_leader
+foreach(name IN ITEMS access audit cleanup cluster_page damage half_broken leader_address operations pd_leader redis_spread
     redis_storage revocation space stall time)
   orrery_test(orrery_${name}_test SOURCES ${name}_test.cc LIBRARIES ${libraries})
 endforeach()

@@ -41,6 +41,11 @@ std::vector<std::string> InvalidatedBy(const LeaderScene& scene, RedisVisit& vis
   return messages;
 }
 
+void Finalize(LeaderScene& scene) {
+  REQUIRE(scene.cluster.Initialise().ok());
+  REQUIRE(scene.cluster.Finalize().ok());
+}
+
 RedisVisit ConnectWithCache(const LeaderScene& scene, uint64_t store) {
   RedisVisit visit = scene.Connect(store);
   REQUIRE(scene.Ask(visit, {{"HELLO", "3"}, {"CLIENT", "TRACKING", "ON"}}) == "OK");
@@ -49,6 +54,7 @@ RedisVisit ConnectWithCache(const LeaderScene& scene, uint64_t store) {
 
 TEST_CASE("Redis executor: a long reply comes back from the leader in parts, and its script sends no requests") {
   LeaderScene scene;
+  Finalize(scene);
   scene.Tell([&] {
     int value = 0;
     for (const std::string first :
@@ -66,6 +72,7 @@ TEST_CASE("Redis executor: a long reply comes back from the leader in parts, and
 
 TEST_CASE("Redis executor: a write with a long reply runs once and is answered, whenever the leader dies") {
   LeaderScene scene;
+  Finalize(scene);
   scene.Tell([&] {
     for (int round = 1; round <= 16; ++round) {
       scene.Locate();
@@ -99,6 +106,7 @@ TEST_CASE("Redis executor: whatever a client has really written is invalidated w
       {{"FLUSHDB"}},
   };
   LeaderScene scene;
+  Finalize(scene);
   scene.Tell([&] {
     for (const uint64_t store : {scene.leader, scene.follower}) {
       RedisVisit cached = ConnectWithCache(scene, store);
@@ -120,6 +128,7 @@ TEST_CASE("Redis executor: whatever a client has really written is invalidated w
 
 TEST_CASE("Redis executor: the keys that a script has really read are tracked, and no others") {
   LeaderScene scene;
+  Finalize(scene);
   scene.Tell([&] {
     for (const uint64_t store : {scene.leader, scene.follower}) {
       RedisVisit cached = ConnectWithCache(scene, store);
@@ -133,6 +142,7 @@ TEST_CASE("Redis executor: the keys that a script has really read are tracked, a
 
 TEST_CASE("Redis executor: a write between a script's read and the registration of its key is announced") {
   LeaderScene scene;
+  Finalize(scene);
   scene.Tell([&] {
     RedisVisit cached = ConnectWithCache(scene, scene.follower);
     RedisVisit writer = scene.Connect(scene.leader);
@@ -166,6 +176,32 @@ TEST_CASE("Redis executor: pipelined reads over several regions take no timestam
     CHECK(scene.CostOf([&] { CHECK(scene.Ask(visit, reads) == "2"); }).timestamps == 0);
     CHECK(scene.cluster.ProbeCount("redis.local.next_snapshot") - before == 3);
     CHECK(scene.CostOf([&] { CHECK(scene.Ask(visit, {{"MGET", "a", "z"}}) == "[1 2]"); }).timestamps == 1);
+  });
+}
+
+TEST_CASE("Redis executor: pipelined writes to several regions of the store send no requests") {
+  LeaderScene scene(1);
+  scene.Tell([&] {
+    scene.Split("m");
+    RedisVisit visit = scene.Connect(scene.leader);
+    const RedisCommands writes = {{"INCR", "a"}, {"INCR", "z"}};
+    REQUIRE(scene.Ask(visit, writes) == "1");
+    scene.Sleep(seconds(1));
+    const uint64_t served = scene.cluster.ProbeCount("client.txn.served_locally");
+    const LeaderScene::Cost cost = scene.CostOf([&] {
+      CHECK(scene.Ask(visit, writes) == "2");
+      scene.Sleep(seconds(1));
+    });
+    CHECK(cost.requests == 2);  // The service counts each prewrite, however it came.
+    CHECK(scene.cluster.ProbeCount("client.txn.served_locally") - served == 4);
+  });
+}
+
+TEST_CASE("Redis executor: before cluster version 4 a long reply is left to the client's store") {
+  LeaderScene scene;
+  scene.Tell([&] {
+    CHECK(IsLongReply(scene.Ask(scene.follower, LongScript("redis.call('incr', 'k')")), 1));
+    CHECK(scene.cluster.ProbeCount("redis.forward.part_sent") == 0);
   });
 }
 
