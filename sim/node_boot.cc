@@ -93,13 +93,13 @@ RocksHost* NodeBoot::MakeRocks(WorldCore& core, SimNode& machine) {
     rocks = std::make_unique<NoRocks>();
     return rocks.get();
   }
-  auto host = std::make_unique<SimRocksHost>(
-      SimRocksOptions{.disk = machine.disk(),
-                      .random = core.choices.Of(ChoiceStream::kNode, actor.name).Split("rocks"),
-                      .now = [&machine] { return machine.MonotonicNow(); },
-                      .wall_now = [&machine] { return machine.clock().WallAt(machine.turn_now()); },
-                      .log = &log,
- .is_in_page_cache = [this] { return probes.Buggify("sim.page_cache.hit", kPageCacheHitProbability); }});
+  auto host = std::make_unique<SimRocksHost>(SimRocksOptions{
+      .disk = machine.disk(),
+      .random = core.choices.Of(ChoiceStream::kNode, actor.name).Split("rocks"),
+      .now = [&machine] { return machine.MonotonicNow(); },
+      .wall_now = [&machine] { return machine.clock().WallAt(machine.turn_now()); },
+      .log = &log,
+      .is_in_page_cache = [this] { return probes.Buggify("sim.page_cache.hit", kPageCacheHitProbability); }});
   host->set_engine_wrapper(core.engine_wrapper);
   engine = host.get();
   rocks = std::move(host);

@@ -86,9 +86,8 @@ Status StoreDirectory::OpenData(const StoreDirectoryOptions& options) {
   ORRERY_RETURN_IF_ERROR(options.engine.Validate());
   EngineOptions own = options.engine;
   own.level0_compaction_files = StaggeredCompactionFiles(own, options.store.value());
-  ORRERY_ASSIGN_OR_RETURN(engine_,
-                          OpenRocksEngine(runtime_, own, std::bind_front(&StoreDirectory::NoteDamage, this),
-                                          options.may_quarantine != nullptr));
+  ORRERY_ASSIGN_OR_RETURN(engine_, OpenRocksEngine(runtime_, own, std::bind_front(&StoreDirectory::NoteDamage, this),
+                                                   options.may_quarantine != nullptr));
   if (ident_.format >= kJournaledStoreFormat) ORRERY_RETURN_IF_ERROR(engine_->StartJournal());
   committer_.emplace(runtime_, *engine_, options.committer, options.commit_observer);
   ORRERY_ASSIGN_OR_RETURN(logs_, LogStore::Open(runtime_, *engine_, options.log));

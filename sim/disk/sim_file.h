@@ -21,7 +21,8 @@ class SimFile final : public File {
   Result<uint64_t> SizeBytes() override;
   Status Append(ByteView data);
   const std::string& path() const { return path_; }
-  /// As from the page cache: it takes no time, and no rule makes it fail. Returns the bytes read; 0 if the file is dead.
+  /// As from the page cache: it takes no time, and no rule makes it fail. Returns the bytes read; 0 if the file is
+  /// dead.
   size_t ReadFromMemory(uint64_t offset, std::span<char> out);
 
  private:

@@ -22,7 +22,8 @@ SimEnv* current_env = nullptr;
 
 }  // namespace
 
-SimEnv::SimEnv(const SimRocksOptions& options) : SimEnv(options, std::make_shared<SimFileSystem>(options.disk, options.is_in_page_cache)) {}
+SimEnv::SimEnv(const SimRocksOptions& options)
+    : SimEnv(options, std::make_shared<SimFileSystem>(options.disk, options.is_in_page_cache)) {}
 
 SimEnv::SimEnv(const SimRocksOptions& options, const std::shared_ptr<SimFileSystem>& files)
     : EnvWrapper(rocksdb::NewCompositeEnv(files)), files_(*files), random_(options.random.Split("rocks")) {

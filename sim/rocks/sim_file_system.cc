@@ -57,7 +57,8 @@ class SequentialFile final : public rocksdb::FSSequentialFile {
 
 class RandomAccessFile final : public rocksdb::FSRandomAccessFile {
  public:
-  RandomAccessFile(std::unique_ptr<SimFile> file, const SimFileSystem::PageCache& cache) : file_(std::move(file)), cache_(cache) {}
+  RandomAccessFile(std::unique_ptr<SimFile> file, const SimFileSystem::PageCache& cache)
+      : file_(std::move(file)), cache_(cache) {}
 
   IOStatus Read(uint64_t offset, size_t count, const IOOptions&, Slice* result, char* scratch,
                 IODebugContext*) const override {
@@ -137,7 +138,8 @@ IOStatus ToIoStatus(const Status& status) {
   }
 }
 
-SimFileSystem::SimFileSystem(SimDisk& disk, std::function<bool()> is_in_page_cache) : disk_(disk), life_(disk.life()), page_cache_{.has_block = std::move(is_in_page_cache)} {}
+SimFileSystem::SimFileSystem(SimDisk& disk, std::function<bool()> is_in_page_cache)
+    : disk_(disk), life_(disk.life()), page_cache_{.has_block = std::move(is_in_page_cache)} {}
 
 bool SimFileSystem::alive() const {
   return disk_.life() == life_ && !disk_.frozen();

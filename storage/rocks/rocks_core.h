@@ -154,12 +154,12 @@ struct RocksCore {
   std::optional<Bytes> previous_summary;  ///< What Engine::Observe returns.
   Bytes unsaved_summary;                  ///< The next value of kSummaryKey; empty: none.
   ReadCaches caches{options.block_cache_bytes};
-  uint64_t read_steps = 0;    ///< Lookups, and entries that iterators have passed, of reads on behalf of the loop.
-  uint64_t lookups = 0;       ///< Of single keys.
+  uint64_t read_steps = 0;        ///< Lookups, and entries that iterators have passed, of reads on behalf of the loop.
+  uint64_t lookups = 0;           ///< Of single keys.
   uint64_t page_cache_reads = 0;  ///< Blocks that the loop has read itself.
-  uint64_t read_jobs = 0;  ///< Reads that it has left to another thread.
-  uint64_t written_rows = 0;  ///< Changes that RocksDB was given.
-  SyncedSizes synced;         ///< The watch writes them.
+  uint64_t read_jobs = 0;         ///< Reads that it has left to another thread.
+  uint64_t written_rows = 0;      ///< Changes that RocksDB was given.
+  SyncedSizes synced;             ///< The watch writes them.
   Task synced_writer;
   Task watch;
   Task compaction_pause;

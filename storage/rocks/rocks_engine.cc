@@ -25,8 +25,8 @@ constexpr std::pair<const char*, rocksdb::Tickers> kCountedHits[] = {
 };
 
 /// One lookup, inside RocksDB.
-rocksdb::Status Lookup(RocksCore& core, const rocksdb::Snapshot* snapshot, ColumnFamily family,
-                       ByteView key, Bytes* value) {
+rocksdb::Status Lookup(RocksCore& core, const rocksdb::Snapshot* snapshot, ColumnFamily family, ByteView key,
+                       Bytes* value) {
   rocksdb::ReadOptions read;
   read.snapshot = snapshot;
   rocksdb::PinnableSlice pinned;

@@ -28,8 +28,7 @@ uint64_t StepsOf(const rocksdb::PerfContext& counters) {
 
 }  // namespace
 
-RocksIterator::RocksIterator(RocksCore& core, KeyRange range, const rocksdb::Snapshot* snapshot,
-                             bool own_snapshot)
+RocksIterator::RocksIterator(RocksCore& core, KeyRange range, const rocksdb::Snapshot* snapshot, bool own_snapshot)
     : core_(core), range_(std::move(range)), snapshot_(snapshot), own_snapshot_(own_snapshot) {
   lower_ = ToSlice(range_.begin);
   upper_ = ToSlice(range_.end);
@@ -47,7 +46,9 @@ RocksIterator::~RocksIterator() {
 Result<std::optional<EngineVersion>> RocksIterator::ReadNewest(RocksCore& core, const rocksdb::Snapshot* snapshot,
                                                                ByteView row_key) {
   // The prefix is taken from the key that is sought, so that needs a version: the one that sorts first.
-  KeyRange versions{.family = ColumnFamily::kWrite, .begin = Bytes(row_key.size() + kVersionBytes, '\0'), .end = BehindVersions(row_key)};
+  KeyRange versions{.family = ColumnFamily::kWrite,
+                    .begin = Bytes(row_key.size() + kVersionBytes, '\0'),
+                    .end = BehindVersions(row_key)};
   row_key.copy(versions.begin.data(), row_key.size());
   RocksIterator row(core, std::move(versions), snapshot, false);
   row.seeks_by_prefix_ = true;

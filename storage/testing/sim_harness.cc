@@ -47,7 +47,7 @@ std::unique_ptr<sim::SimRocksHost> SimHarness::NewHost() {
                            .random = random_.Split("boot").Split(++boots_),
                            .now = [] { return Instant::FromNanos(1'000'000'000); },
                            .wall_now = [] { return WallTime{1'700'000'000'000'000'000}; },
- .is_in_page_cache = [this] { return page_cache_random_.Chance(page_cache_hits_); }});
+                           .is_in_page_cache = [this] { return page_cache_random_.Chance(page_cache_hits_); }});
 }
 
 void SimHarness::Encrypt() {
@@ -107,15 +107,16 @@ Status SimHarness::RunAndCrash(const std::function<void(Runtime&, Engine&)>& bod
 std::vector<NamedHarness> Harnesses() {
   return {{"model", [] { return std::make_unique<ModelHarness>(); }},
           {"rocksdb, simulated disk, seed 1", [] { return std::make_unique<SimHarness>(Random(1)); }},
-          {"rocksdb, simulated disk, seed 2", [] {
- auto harness = std::make_unique<SimHarness>(Random(2));
- harness->SetPageCacheHits(0.8);
- return harness;
- }},
+          {"rocksdb, simulated disk, seed 2",
+           [] {
+             auto harness = std::make_unique<SimHarness>(Random(2));
+             harness->SetPageCacheHits(0.8);
+             return harness;
+           }},
           {"rocksdb, simulated disk, encrypted", [] {
              auto harness = std::make_unique<SimHarness>(Random(3));
              harness->Encrypt();
- harness->SetPageCacheHits(0.5);
+             harness->SetPageCacheHits(0.5);
              return harness;
            }}};
 }
