@@ -19,7 +19,7 @@ orrery_library(orrery_test_certificates SOURCES tls/test_certificates.cc LIBRARI
 
 orrery_test(orrery_real_test
   SOURCES address_test.cc net/frame_test.cc net/out_queue_test.cc real_disk_test.cc real_network_test.cc real_process_test.cc
-    tls/tls_stream_test.cc net/twin_watch_test.cc
+    tls/tls_stream_test.cc net/twin_watch_test.cc no_wait_files_test.cc
     event_loop_test.cc net/frame_pool_test.cc loop_thread_test.cc profile/turn_meter_test.cc
     tls/certificate_authority_test.cc tls/cluster_tls_test.cc
   LIBRARIES orrery_real orrery_test_certificates orrery_certificate_authority)
