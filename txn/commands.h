@@ -74,8 +74,8 @@ class Commands {
       : runtime_(runtime), leaders_(leaders), deadlocks_(deadlocks) {}
 
   /// Requires: no key is named twice.
-  Result<PrewriteAnswer> Prewrite(RegionId region, const PrewriteTerms& terms,
-                                  const std::vector<KeyMutation>& mutations, Deadline deadline);
+  Result<PrewriteAnswer> Prewrite(RegionId region, const PrewriteTerms& terms, std::vector<KeyMutation> mutations,
+                                  Deadline deadline);
   Result<CommitAnswer> Commit(RegionId region, const CommitTerms& terms, const std::vector<Bytes>& keys,
                               Deadline deadline);
 

@@ -47,7 +47,7 @@ void AssertMayCommitAt(Timestamp commit, const PrewriteTerms& terms, const std::
 
 struct Commands::Prewriting {
   const PrewriteTerms& terms;
-  const std::vector<KeyMutation>& mutations;
+  std::vector<KeyMutation>& mutations;
   Turn turn;
   std::vector<Prewritten> keys;  ///< One for each mutation, unless there are refusals.
   std::vector<Refusal> refusals;
@@ -67,22 +67,23 @@ struct Commands::Prewriting {
     }
     return row_keys;
   }
-  /// Uses up `keys`. Errors of Turn::Apply. Suspends.
-  Status WriteNewKeys(FunctionRef<RowChanges(ByteView, const Prewritten&)> rows_of, Deadline deadline) {
+  /// Uses up `keys`, and the values of `mutations`. Errors of Turn::Apply. Suspends.
+  Status WriteNewKeys(FunctionRef<RowChanges(ByteView, const Prewritten&, Bytes)> rows_of, Deadline deadline) {
     std::vector<RowChange> rows;
     rows.reserve(keys.size());
     for (size_t i = 0; i < keys.size(); ++i) {
       if (keys[i].kind != Kind::kNewLock) continue;
       YieldAfterWork(WorkOfBytes(mutations[i].value.size()));
       const Prewritten key = std::move(keys[i]);
-      for (RowChange& row : rows_of(mutations[i].row_key, key)) rows.push_back(std::move(row));
+      for (RowChange& row : rows_of(mutations[i].row_key, key, std::move(mutations[i].value)))
+        rows.push_back(std::move(row));
     }
     return turn.Apply(rows, deadline);
   }
 };
 
 Result<PrewriteAnswer> Commands::Prewrite(RegionId region, const PrewriteTerms& terms,
-                                          const std::vector<KeyMutation>& mutations, Deadline deadline) {
+                                          std::vector<KeyMutation> mutations, Deadline deadline) {
   std::vector<Bytes> row_keys;
   row_keys.reserve(mutations.size());
   for (const KeyMutation& mutation : mutations) {
@@ -182,7 +183,9 @@ Result<PrewriteAnswer> Commands::CommitAtOnce(Prewriting& prewriting, Timestamp 
     }
   }
   const LockTable::Hold in_memory = leaders_.lock_table().Lock(prewriting.NewKeys(), commit);
-  const auto rows_of = [commit](ByteView row_key, const Prewritten& key) { return OnePhaseRows(row_key, key, commit); };
+  const auto rows_of = [commit](ByteView row_key, const Prewritten& key, Bytes value) {
+    return OnePhaseRows(row_key, key, std::move(value), commit);
+  };
   ORRERY_RETURN_IF_ERROR(prewriting.WriteNewKeys(rows_of, deadline));
   return PrewriteAnswer{.one_phase_commit = commit};
 }
@@ -212,7 +215,9 @@ Result<PrewriteAnswer> Commands::WriteLocks(Prewriting& prewriting, std::optiona
   LockTable::Hold in_memory;
   if (least_commit && any_new) in_memory = leaders_.lock_table().Lock(prewriting.NewKeys(), *least_commit);
   if (least_commit && (any_new || !prewriting.Any(Kind::kKept))) answer.min_commit = *least_commit;
-  const auto rows_of = [](ByteView row_key, const Prewritten& key) { return LockRows(row_key, key); };
+  const auto rows_of = [](ByteView row_key, const Prewritten& key, Bytes value) {
+    return LockRows(row_key, key, std::move(value));
+  };
   ORRERY_RETURN_IF_ERROR(prewriting.WriteNewKeys(rows_of, deadline));
   if (ordinary) answer.min_commit = Timestamp();
   return answer;

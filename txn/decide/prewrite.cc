@@ -1,6 +1,7 @@
 #include "txn/decide/prewrite.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "runtime/base/assert.h"
 #include "txn/decide/commit.h"
@@ -85,9 +86,7 @@ Prewritten NewLock(const PrewriteTerms& terms, const KeyMutation& mutation, cons
                         .for_update = terms.for_update,
                         .transaction_size = terms.transaction_size,
                         .min_commit = terms.min_commit};
-  if (key.lock.kind == LockKind::kPut) {
-    (mutation.value.size() <= kShortValueMax ? key.lock.value : key.value) = mutation.value;
-  }
+  if (key.lock.kind == LockKind::kPut && mutation.value.size() <= kShortValueMax) key.lock.value = mutation.value;
   if (key.lock.kind == LockKind::kLock) key.lock.last_change = state.last_change;
   if (state.lock) {
     // Readers may have pushed the pessimistic lock, and heartbeats have prolonged it.
@@ -97,6 +96,12 @@ Prewritten NewLock(const PrewriteTerms& terms, const KeyMutation& mutation, cons
   }
   key.commit_above = state.newest_record;
   return key;
+}
+
+void AddLongValue(ByteView row_key, const LockRecord& lock, Bytes value, RowChanges& rows) {
+  if (lock.kind != LockKind::kPut || lock.value) return;
+  ORRERY_ASSERT(value.size() > kShortValueMax);
+  rows.push_back({.key = VersionKey(row_key, lock.start), .value = std::move(value)});
 }
 
 }  // namespace
@@ -138,15 +143,15 @@ std::optional<Timestamp> LeastCommit(const PrewriteTerms& terms, const std::vect
   return least;
 }
 
-RowChanges LockRows(ByteView row_key, const Prewritten& key) {
+RowChanges LockRows(ByteView row_key, const Prewritten& key, Bytes value) {
   ORRERY_ASSERT(key.kind == Prewritten::Kind::kNewLock);
   RowChanges rows;
   rows.push_back(PutLock(row_key, key.lock));
-  if (key.value) rows.push_back({.key = VersionKey(row_key, key.lock.start), .value = key.value});
+  AddLongValue(row_key, key.lock, std::move(value), rows);
   return rows;
 }
 
-RowChanges OnePhaseRows(ByteView row_key, const Prewritten& key, Timestamp commit) {
+RowChanges OnePhaseRows(ByteView row_key, const Prewritten& key, Bytes value, Timestamp commit) {
   ORRERY_ASSERT(key.kind == Prewritten::Kind::kNewLock);
   ORRERY_ASSERT(commit > key.commit_above);
   ORRERY_ASSERT(commit > key.lock.start);
@@ -157,7 +162,7 @@ RowChanges OnePhaseRows(ByteView row_key, const Prewritten& key, Timestamp commi
                                    .value = key.lock.value,
                                    .last_change = key.lock.last_change}};
   rows.push_back(PutCommit(row_key, version));
-  if (key.value) rows.push_back({.key = VersionKey(row_key, key.lock.start), .value = key.value});
+  AddLongValue(row_key, key.lock, std::move(value), rows);
   if (key.had_lock) rows.push_back(RemoveLock(row_key));
   return rows;
 }

@@ -51,14 +51,13 @@ struct PrewriteTerms {
 /// What became of one key.
 struct Prewritten {
   enum class Kind : uint8_t {
-    kNewLock,    ///< `lock` is to be written, and `value`, if it is long.
+    kNewLock,    ///< `lock` is to be written, and the mutation's value, if it is too long for it.
     kKept,       ///< A repeat: `lock` stands there already and stays as it is.
     kCommitted,  ///< A repeat: the transaction is committed at `commit`.
     kChecked,    ///< Nothing is to be written.
   };
   Kind kind = Kind::kChecked;
   LockRecord lock;
-  std::optional<Bytes> value;
   Timestamp commit;
   /// A commit timestamp that the store chooses itself must be larger.
   Timestamp commit_above;
@@ -74,9 +73,9 @@ std::variant<Prewritten, Refusal> DecidePrewrite(const PrewriteTerms& terms, con
 std::optional<Timestamp> LeastCommit(const PrewriteTerms& terms, const std::vector<Prewritten>& keys,
                                      Timestamp largest_read);
 
-/// The rows of a new lock. Requires: kNewLock.
-RowChanges LockRows(ByteView row_key, const Prewritten& key);
+/// The rows of a new lock. `value` is that of the mutation. Requires: kNewLock.
+RowChanges LockRows(ByteView row_key, const Prewritten& key, Bytes value);
 /// The rows of a key that is committed at once. Requires: kNewLock.
-RowChanges OnePhaseRows(ByteView row_key, const Prewritten& key, Timestamp commit);
+RowChanges OnePhaseRows(ByteView row_key, const Prewritten& key, Bytes value, Timestamp commit);
 
 }  // namespace orrery::txn

@@ -161,7 +161,7 @@ std::string OneKey::Prewrite(const Words& words) {
     key.lock.min_commit = *LeastCommit(terms, {key}, largest_read);
     key.lock.async_commit = true;
   }
-  Apply(LockRows(kKey, key));
+  Apply(LockRows(kKey, key, mutation.value));
   return words.Has("async") ? "locked async, at least " + Name(key.lock.min_commit) : "locked";
 }
 
@@ -173,7 +173,7 @@ std::string OneKey::OnePhase(const Words& words) {
   const Prewritten& key = std::get<Prewritten>(decided);
   if (key.kind == Prewritten::Kind::kCommitted) return "is committed at " + Name(key.commit);
   const Timestamp commit = *LeastCommit(terms, {key}, words.at(1));
-  Apply(OnePhaseRows(kKey, key, commit));
+  Apply(OnePhaseRows(kKey, key, mutation.value, commit));
   return "committed at " + Name(commit);
 }
 

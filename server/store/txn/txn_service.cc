@@ -57,8 +57,8 @@ TxnService::TxnService(const Parts& parts)
       read_budget_(parts.read_bytes_max, &parts.runtime.process.memory()),
       requests_(parts.runtime.domain, "transactional requests", parts.requests_max) {}
 
-template <class Request, class Response>
-void TxnService::Serve(const char* name, Handler<Request, Response> handler, const CallContext& call,
+template <class Argument, class Request, class Response>
+void TxnService::Serve(const char* name, Handler<Argument, Response> handler, const CallContext& call,
                        const Request& request, Reply<Response> reply) {
   struct Work {
     Request request;

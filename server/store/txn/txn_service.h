@@ -66,7 +66,7 @@ class TxnService {
   /// A one-phase commit for a transaction of this process, admitted like a request. Errors of Commands::Prewrite and of
   /// admission; kConflict: it was refused for a newer version; kUnavailable: for something else, such as a lock.
   /// Suspends until the commit is visible to every new transaction.
-  Status CommitLocally(RegionId region, const txn::PrewriteTerms& terms, const std::vector<txn::KeyMutation>& mutations,
+  Status CommitLocally(RegionId region, const txn::PrewriteTerms& terms, std::vector<txn::KeyMutation> mutations,
                        bool frees_space, Deadline deadline);
   /// Shared by all transactional reads of the store.
   ReadBudget& read_budget() { return read_budget_; }
@@ -89,8 +89,9 @@ class TxnService {
     bool MayWrite(ByteView row) const;
     RegionId region() const { return RegionId(context.region_id()); }
   };
-  template <class Request, class Response>
-  using Handler = Status (TxnService::*)(Call&, const Request&, Response&);
+  /// `Argument` is the request: const, unless the handler takes parts out of the fiber's copy.
+  template <class Argument, class Response>
+  using Handler = Status (TxnService::*)(Call&, Argument&, Response&);
   /// A handler that needs no fiber, or starts one itself.
   template <class Request, class Response>
   using DirectHandler = void (TxnService::*)(const CallContext&, const Request&, Reply<Response>);
@@ -100,8 +101,8 @@ class TxnService {
              const Request& request, Reply<Response> reply) {
     (this->*handler)(call, request, std::move(reply));
   }
-  template <class Request, class Response>
-  void Serve(const char* name, Handler<Request, Response> handler, const CallContext& call, const Request& request,
+  template <class Argument, class Request, class Response>
+  void Serve(const char* name, Handler<Argument, Response> handler, const CallContext& call, const Request& request,
              Reply<Response> reply);
   template <class Response>
   void Refuse(const Call& call, Status status, Response& response);
@@ -117,7 +118,7 @@ class TxnService {
   Status Get(Call& call, const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse& response);
   Status BatchGet(Call& call, const kvrpcpb::BatchGetRequest& request, kvrpcpb::BatchGetResponse& response);
   Status Scan(Call& call, const kvrpcpb::ScanRequest& request, kvrpcpb::ScanResponse& response);
-  Status Prewrite(Call& call, const kvrpcpb::PrewriteRequest& request, kvrpcpb::PrewriteResponse& response);
+  Status Prewrite(Call& call, kvrpcpb::PrewriteRequest& request, kvrpcpb::PrewriteResponse& response);
   Status Commit(Call& call, const kvrpcpb::CommitRequest& request, kvrpcpb::CommitResponse& response);
   Status PessimisticLock(Call& call, const kvrpcpb::PessimisticLockRequest& request,
                          kvrpcpb::PessimisticLockResponse& response);

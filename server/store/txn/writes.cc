@@ -67,7 +67,8 @@ Status CheckPrimaryCopies(ByteView primary, int locks) {
                                            std::to_string(primary.size()) + " bytes are too many for one request");
 }
 
-Result<std::vector<KeyMutation>> MutationsOf(const kvrpcpb::PrewriteRequest& request, const TxnKeys& keys) {
+/// Takes the values out of `request`.
+Result<std::vector<KeyMutation>> MutationsOf(kvrpcpb::PrewriteRequest& request, const TxnKeys& keys) {
   if (request.mutations().empty()) return Invalid("the request has no mutations to prewrite");
   ORRERY_RETURN_IF_ERROR(CheckPrimaryCopies(request.primary_lock(), request.mutations_size()));
   // Nobody could resolve a lock that names an invalid secondary.
@@ -76,14 +77,14 @@ Result<std::vector<KeyMutation>> MutationsOf(const kvrpcpb::PrewriteRequest& req
   mutations.reserve(static_cast<size_t>(request.mutations_size()));
   std::set<Bytes> seen;
   for (int i = 0; i < request.mutations_size(); ++i) {
-    const kvrpcpb::Mutation& asked = request.mutations(i);
+    kvrpcpb::Mutation& asked = *request.mutable_mutations(i);
     YieldAfterWork(1 + WorkOfBytes(asked.value().size()));
     ORRERY_RETURN_IF_ERROR(CheckTxnKey(asked.key()));
     ORRERY_RETURN_IF_ERROR(ValidateTxnValue(asked.key(), asked.value()));
     ORRERY_ASSIGN_OR_RETURN(const KeyMutation::Kind kind, KindOf(asked.op()));
     mutations.push_back({.kind = kind,
                          .row_key = keys.Row(asked.key()),
-                         .value = asked.value(),
+                         .value = std::move(*asked.mutable_value()),
                          .assertion = AssertionOf(asked, request.assertion_level()),
                          .relies = ReliesOn(request, i)});
     if (!seen.insert(mutations.back().row_key).second) return Invalid("a key is listed twice");
@@ -231,12 +232,12 @@ Status TxnService::CheckCommit(const Call& call, uint64_t start, uint64_t commit
   return CheckBelowMaximum(call, commit, "the commit timestamp");
 }
 
-Status TxnService::Prewrite(Call& call, const kvrpcpb::PrewriteRequest& request, kvrpcpb::PrewriteResponse& response) {
+Status TxnService::Prewrite(Call& call, kvrpcpb::PrewriteRequest& request, kvrpcpb::PrewriteResponse& response) {
   ORRERY_RETURN_IF_ERROR(CheckStart(call, request.start_version()));
   ORRERY_RETURN_IF_ERROR(CheckTxnKey(request.primary_lock()));
   ORRERY_RETURN_IF_ERROR(CheckBelowMaximum(call, request.for_update_ts(), "the for-update timestamp"));
   ORRERY_RETURN_IF_ERROR(CheckBelowMaximum(call, request.min_commit_ts(), "the minimum commit timestamp"));
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyMutation> mutations, MutationsOf(request, call.keys));
+  ORRERY_ASSIGN_OR_RETURN(std::vector<KeyMutation> mutations, MutationsOf(request, call.keys));
   call.row_key = mutations.front().row_key;
   PrewriteTerms terms = TermsOf(request, call.keys);
   // In one phase a part would be committed alone.
@@ -250,7 +251,7 @@ Status TxnService::Prewrite(Call& call, const kvrpcpb::PrewriteRequest& request,
   }
   ORRERY_ASSIGN_OR_RETURN([[maybe_unused]] const Admission::Ticket ticket, AdmitBytes(call, mutations));
   ORRERY_ASSIGN_OR_RETURN(const txn::PrewriteAnswer answer,
-                          commands_.Prewrite(call.region(), terms, mutations, call.deadline));
+                          commands_.Prewrite(call.region(), terms, std::move(mutations), call.deadline));
   if (answer.refusals.empty()) ORRERY_PROBE(runtime_.probes, "server.txn.prewritten");
   if (answer.one_phase_commit != Timestamp()) ORRERY_PROBE(runtime_.probes, "server.txn.one_phase_commit");
   if (answer.min_commit != Timestamp()) ORRERY_PROBE(runtime_.probes, "server.txn.async_prewrite");
@@ -264,7 +265,7 @@ Status TxnService::Prewrite(Call& call, const kvrpcpb::PrewriteRequest& request,
   return Status::Ok();
 }
 
-Status TxnService::CommitLocally(RegionId region, const PrewriteTerms& terms, const std::vector<KeyMutation>& mutations,
+Status TxnService::CommitLocally(RegionId region, const PrewriteTerms& terms, std::vector<KeyMutation> mutations,
                                  bool frees_space, Deadline deadline) {
   ORRERY_ASSERT(terms.one_phase && terms.one_phase_only);
   ORRERY_RETURN_IF_ERROR(kLocalCommitErrors.Draw());
@@ -273,7 +274,8 @@ Status TxnService::CommitLocally(RegionId region, const PrewriteTerms& terms, co
   if (frees_space) context.set_disk_full_opt(kvrpcpb::AllowedOnAlmostFull);
   ORRERY_ASSIGN_OR_RETURN([[maybe_unused]] const Admission::Ticket ticket,
                           AdmitBytes({.context = context, .deadline = deadline, .keys = {}, .row_key = {}}, mutations));
-  ORRERY_ASSIGN_OR_RETURN(const txn::PrewriteAnswer answer, commands_.Prewrite(region, terms, mutations, deadline));
+  ORRERY_ASSIGN_OR_RETURN(const txn::PrewriteAnswer answer,
+                          commands_.Prewrite(region, terms, std::move(mutations), deadline));
   if (!answer.refusals.empty()) {
     const bool is_overtaken = answer.refusals.front().kind == Refusal::Kind::kConflict;
     return is_overtaken ? Status(StatusCode::kConflict, "another transaction has written one of the keys")
