@@ -10,6 +10,7 @@ orrery_library(orrery_storage
     rocks/blob_check.cc damage_record.cc guarded_disk.cc rocks/manifest.cc rocks/rocks_scrub.cc wal/synced_sizes.cc
     journal/format.cc journal/log_rows.cc journal/reader.cc journal/writer.cc rocks/rocks_journal.cc rocks/rocks_wal.cc
     rocks/manifest_guard.cc rocks/torn_manifest.cc rocks/write_pacer.cc
+    journal/deferred_rows.cc journal/sorted_batch.cc
   LIBRARIES orrery_runtime orrery_fiber ${ORRERY_ROCKSDB_LIBRARY}
   PACKAGED)
 

@@ -9,6 +9,7 @@
 
 #include "runtime/base/bytes.h"
 #include "runtime/base/function_ref.h"
+#include "runtime/base/ids.h"
 #include "storage/column_family.h"
 #include "storage/key_range.h"
 #include "storage/write_batch.h"
@@ -175,8 +176,22 @@ class Engine : public EngineReader {
   /// Gives the engine a journal for good, unless it has one (docs/internals/decisions/0021-journal.md). Its errors stop
   /// the store. Suspends; one call at a time. With a journal, a Raft entry may be put only where there is none, and no
   /// range of kRaft be deleted or imported. Entries and hard states written since the last open or Flush show only in
-  /// ScanNow of the engine itself. A killed process, too, may lose batches that were not synced.
+  /// ReadEntries and ScanNow of the engine itself. A killed process, too, may lose batches that were not synced.
   virtual Status StartJournal() { return Status::Ok(); }
+
+  /// From now on an engine that has a journal may keep the rows that change with every applied entry out of RocksDB
+  /// (journal/deferred_rows.h). They are as durable as any. Get, TryGet, imports and deletions of ranges see them;
+  /// snapshots and scans see them only after Reveal. Never suspends.
+  virtual void DeferRows() {}
+  /// Shows the deferred rows of `range`, as they are now, to later snapshots and scans. Errors as of Apply. Never
+  /// suspends.
+  virtual Status Reveal(const KeyRange& /*range*/) { return Status::Ok(); }
+  /// Whether a checkpoint will soon have to move entries of this log from the journal into RocksDB, unless they are
+  /// deleted first. Never suspends.
+  virtual bool HoldsAgedEntries(RegionId /*region*/) { return false; }
+  /// The stored values of consecutive Raft entries from `begin` on and before `end`, until they have `bytes_max`. They
+  /// may end earlier, and there are none if the first is missing. Suspends.
+  virtual Result<std::vector<Bytes>> ReadEntries(RegionId region, LogIndex begin, LogIndex end, size_t bytes_max);
 
   /// Never suspends.
   virtual EngineBacklog Backlog() { return {}; }

@@ -26,6 +26,10 @@ constexpr ByteView kBootKey = "s/boot";
 constexpr ByteView kSummaryKey = "s/summary";
 constexpr ByteView kImportPrefix = "s/import/";
 constexpr ByteView kImportEnd = "s/import0";  // '0' follows '/'.
+/// Then the region (8, big-endian), and the name of a row of its state machine (raft/region/region_keys.h).
+constexpr ByteView kMachinePrefix = "u/machine/";
+/// The name of the rows that hold the ids of recent writes. An ordinal (8, big-endian) follows it.
+constexpr ByteView kWriteIdsName = "j";
 
 /// Tags of kRaft. Entries come last so that the small records of a region are read first.
 enum class RaftTag : uint8_t {

@@ -99,6 +99,12 @@ void WriteBatch::Append(const WriteBatch& other) {
   has_ranges_ = has_ranges_ || other.has_ranges_;
 }
 
+void WriteBatch::AppendEncoded(ByteView changes, uint32_t count) {
+  ORRERY_ASSERT(count <= std::numeric_limits<uint32_t>::max() - count_);
+  rep_.append(changes);
+  count_ += count;
+}
+
 void WriteBatch::Clear() {
   rep_.resize(kHeaderBytes);
   excerpts_.clear();

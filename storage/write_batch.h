@@ -42,6 +42,8 @@ class WriteBatch {
     size_t before_end;  ///< It begins so many bytes before the end of the payload.
   };
   static constexpr size_t kExcerptBytesMin = 256;
+  /// Before the first change in Encoded(): a sequence number (8, zero) and the count (4).
+  static constexpr size_t kHeaderBytes = 12;
 
   WriteBatch();
 
@@ -57,6 +59,8 @@ class WriteBatch {
   void SetOrigins(std::span<const Origin> origins) { origins_ = origins; }
   /// Adds all changes of `other` behind those of this batch.
   void Append(const WriteBatch& other);
+  /// Adds `count` whole changes as they lie in the Encoded() of another batch. Requires: none deletes a range.
+  void AppendEncoded(ByteView changes, uint32_t count);
   void Clear();
 
   bool empty() const { return count_ == 0; }
@@ -76,8 +80,6 @@ class WriteBatch {
   static Result<WriteBatch> Decode(ByteView bytes);
 
  private:
-  static constexpr size_t kHeaderBytes = 12;  // Sequence (8, zero) and count (4).
-
   mutable Bytes rep_;
   std::span<const Origin> origins_;
   std::vector<Excerpt> excerpts_;

@@ -10,6 +10,7 @@
 #include "runtime/fiber/task.h"
 #include "runtime/runtime.h"
 #include "sim/heap_account.h"
+#include "storage/key_codec.h"
 #include "storage/snapshot_chunk.h"
 
 namespace orrery::faults {
@@ -119,6 +120,19 @@ class CheckedEngine final : public Engine {
         std::make_unique<CheckedImport>(std::move(import), ranges, rows_, was_rewritten_));
   }
   Status StartJournal() override { return Rewritten(engine_->StartJournal()); }
+  void DeferRows() override { engine_->DeferRows(); }
+  Status Reveal(const KeyRange& range) override { return engine_->Reveal(range); }
+  bool HoldsAgedEntries(RegionId region) override { return engine_->HoldsAgedEntries(region); }
+  Result<std::vector<Bytes>> ReadEntries(RegionId region, LogIndex begin, LogIndex end, size_t bytes_max) override {
+    const ReadCheck check(rows_.Present(), ReadCheck::LogRows::kJudged, checks_.report);
+    ORRERY_ASSIGN_OR_RETURN(std::vector<Bytes> values, engine_->ReadEntries(region, begin, end, bytes_max));
+    for (size_t i = 0; i < values.size(); ++i) {
+      const Bytes key = RaftEntryKey(region, begin + i);
+      if (!check.state().HasChanged(ColumnFamily::kRaft, key))
+        check.OnGet(ColumnFamily::kRaft, key, std::optional(values[i]));
+    }
+    return values;
+  }
   Status Compact(FunctionRef<bool(uint64_t)> has_room) override { return Rewritten(engine_->Compact(has_room)); }
 
   uint64_t ApproximateBytes(const KeyRange& range) override { return engine_->ApproximateBytes(range); }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "storage/cache/version_keys.h"
+#include "storage/journal/deferred_rows.h"
 #include "storage/journal/log_rows.h"
 
 namespace orrery::faults {
@@ -135,6 +136,7 @@ class CheckedSnapshot final : public EngineSnapshot {
 
 bool ReadCheck::IsJudged(ColumnFamily family, ByteView key) const {
   if (log_rows_ == LogRows::kIgnored && journal::LogRow::Of(family, key)) return false;
+  if (deferred_rows_ == DeferredRows::kIgnored && journal::DeferredRow::Of(family, key)) return false;
   return !IsEnginesOwnRow(family, key) && !state_->IsBeingImported(family, key);
 }
 

@@ -18,9 +18,13 @@ class ReadCheck {
     kIgnored,  ///< The reader need not see what only the journal holds (Engine::StartJournal).
   };
 
+  /// A store reveals deferred rows before it reads them, so only an audit, which must change nothing, ignores them.
+  enum class DeferredRows : uint8_t { kJudged, kIgnored };
+
   /// `report` outlives the check and its copies.
-  ReadCheck(std::shared_ptr<const WrittenRows::View> state, LogRows log_rows, const ViolationSink& report)
-      : state_(std::move(state)), log_rows_(log_rows), report_(report) {}
+  ReadCheck(std::shared_ptr<const WrittenRows::View> state, LogRows log_rows, const ViolationSink& report,
+            DeferredRows deferred_rows = DeferredRows::kJudged)
+      : state_(std::move(state)), log_rows_(log_rows), deferred_rows_(deferred_rows), report_(report) {}
 
   const WrittenRows::View& state() const { return *state_; }
 
@@ -45,6 +49,7 @@ class ReadCheck {
 
   std::shared_ptr<const WrittenRows::View> state_;
   LogRows log_rows_;
+  DeferredRows deferred_rows_;
   const ViolationSink& report_;
 };
 

@@ -68,7 +68,7 @@ class EngineAuditor {
     if (!wrong.ok()) return false;
     if (!wrong->empty()) report_("stored-prefix", "the opened engine holds no prefix of its writes: " + *wrong, "");
     ORRERY_PROBE(world_.probes(), "faults.read_back.after_open");
-    Audit(engine, ReadCheck::LogRows::kJudged);
+    Audit(engine, ReadCheck::LogRows::kJudged, ReadCheck::DeferredRows::kJudged);
     ReadFreely([&] { Complain(FindEngineLeftover(engine, disk_, folder)); });
     return true;
   }
@@ -80,18 +80,18 @@ class EngineAuditor {
     next_audit_weight_ -= std::min(next_audit_weight_, kAuditCreditPerLook);
     if (!is_due_ || rows_->written_weight() < next_audit_weight_ || disk_.frozen()) return;
     ORRERY_PROBE(world_.probes(), "faults.read_back.after_background_work");
-    Audit(engine, ReadCheck::LogRows::kIgnored);
+    Audit(engine, ReadCheck::LogRows::kIgnored, ReadCheck::DeferredRows::kIgnored);
   }
 
  private:
   uint64_t ManifestSyncs() const { return disk_.done(sim::DiskOpKind::kSync, sim::PathClass::kManifest); }
 
-  void Audit(Engine& engine, ReadCheck::LogRows log_rows) {
+  void Audit(Engine& engine, ReadCheck::LogRows log_rows, ReadCheck::DeferredRows deferred_rows) {
     is_due_ = false;
     audited_manifest_syncs_ = ManifestSyncs();
     next_audit_weight_ = rows_->written_weight() + rows_->weight();
     ++audits_;
-    const ReadCheck check(rows_->Present(), log_rows, report_);
+    const ReadCheck check(rows_->Present(), log_rows, report_, deferred_rows);
     ReadRows(engine, [&](EngineReader& stored) {
       for (int family = 0; family < kColumnFamilyCount; ++family) {
         AuditFamily(stored, static_cast<ColumnFamily>(family), check);
@@ -99,7 +99,7 @@ class EngineAuditor {
       for (const auto& [family, key] : rows_->deleted()) check.OnGet(family, key, stored.Get(family, key));
     });
     ReadFreely([&] {
-      const ReadCheck with_journal(rows_->Present(), ReadCheck::LogRows::kJudged, report_);
+      const ReadCheck with_journal(rows_->Present(), ReadCheck::LogRows::kJudged, report_, deferred_rows);
       NoteOutcome(with_journal.ScanNow(engine, {ColumnFamily::kRaft, {}, {}}, [](ByteView, ByteView) { return true; }));
       const std::optional<Leftover> leftover = FindRegionLeftover(*rows_);
       if (leftover && !IsBeingRecovered()) Complain(leftover);

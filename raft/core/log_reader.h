@@ -27,9 +27,12 @@ class LogReader {
   /// Defined in [FirstIndex() - 1, LastIndex()]: the position before the first is known from compaction.
   /// kCompacted below. Requires: index <= LastIndex().
   virtual Result<Term> TermAt(LogIndex index) const = 0;
-  /// Appends [begin, end) to `out`, at least one entry, then as many as fit in `bytes_max` (by Entry::ByteSize).
+  /// Appends [begin, end) to `out`, at least one entry, and no more than fit in `bytes_max` (by Entry::ByteSize).
   /// kCompacted if begin < FirstIndex(). Requires: begin < end <= LastIndex() + 1.
   virtual Status Entries(LogIndex begin, LogIndex end, size_t bytes_max, std::vector<Entry>& out) const = 0;
+  /// Whether Entries would answer the same arguments without waiting for a disk. If not, the shell fetches them, and
+  /// then calls Raft::ReportFetched. A leader asks before it reads for a follower.
+  virtual bool Prefetch(LogIndex /*begin*/, LogIndex /*end*/, size_t /*bytes_max*/) const { return true; }
   /// The state a follower could be given now, at or behind FirstIndex() - 1: usually the applied state.
   /// kUnavailable if none can be made now; Raft asks again later.
   virtual Result<SnapshotMeta> Snapshot() const = 0;

@@ -116,6 +116,8 @@ class Raft {
   void ReportApplied(LogIndex index);
   /// The transport could not deliver to `peer`: stop sending optimistically.
   void ReportUnreachable(PeerId peer);
+  /// What LogReader::Prefetch lacked has been read.
+  void ReportFetched() { append_wanted_ = append_wanted_ || role_ == Role::kLeader; }
   /// The stream of the snapshot asked for by InstallSnapshot ended, well or not.
   void ReportSnapshotStatus(PeerId peer, bool delivered);
 

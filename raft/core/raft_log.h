@@ -41,8 +41,12 @@ class RaftLog {
   Result<Term> TermAt(LogIndex index) const;
   /// True if a log that ends at (last_term, last_index) has everything this one has (Raft paper, section 5.4.1).
   bool IsUpToDate(LogIndex last_index, Term last_term) const;
-  /// Entries of [begin, end), at least one, then as many as fit in `bytes_max`.
+  /// Entries of [begin, end), at least one, and no more than fit in `bytes_max`.
   Result<std::vector<Entry>> Slice(LogIndex begin, LogIndex end, size_t bytes_max) const;
+  /// As LogReader::Prefetch, for a Slice from `begin` on.
+  bool Prefetch(LogIndex begin, size_t bytes_max) const {
+    return begin >= memory_first() || begin < first_index() || reader_->Prefetch(begin, memory_first(), bytes_max);
+  }
   /// The last position <= `index` whose term is <= `term`; first_index() - 1 where the log ends below.
   Result<LogIndex> LastAtOrBelow(LogIndex index, Term term) const;
 

@@ -93,7 +93,8 @@ void Raft::BroadcastAppend() {
   }
 }
 
-/// Sends what follows progress.next. False if nothing was sent: paused, nothing new, or a snapshot is needed.
+/// Sends what follows progress.next. False if nothing was sent: paused, nothing new, the entries are being
+/// fetched, or a snapshot is needed.
 bool Raft::SendAppend(Progress& progress, bool even_if_empty) {
   if (progress.Paused(options_->inflight_messages_max, options_->inflight_bytes_max)) return false;
   const bool empty = progress.next > log_.last_index();
@@ -108,6 +109,7 @@ bool Raft::SendAppend(Progress& progress, bool even_if_empty) {
   if (!prev_term.ok()) return OnUnreadable(progress, prev_term.status());
   request.prev_term = *prev_term;
   if (!empty) {
+    if (!log_.Prefetch(progress.next, options_->append_bytes_max)) return false;
     Result<std::vector<Entry>> entries =
         log_.Slice(progress.next, log_.last_index().Next(), options_->append_bytes_max);
     if (!entries.ok()) return OnUnreadable(progress, entries.status());

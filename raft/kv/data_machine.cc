@@ -7,13 +7,14 @@
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/fiber/long_work.h"
+#include "storage/key_codec.h"
 
 namespace orrery {
 namespace {
 
 constexpr uint8_t kTableVersion = 1;
 constexpr ByteView kTable = "t";
-constexpr ByteView kJournal = "j";
+constexpr ByteView kJournal = kWriteIdsName;
 constexpr ByteView kBehindJournal = "k";
 constexpr ByteView kGarbage = "g";
 constexpr ByteView kMerged = "m";

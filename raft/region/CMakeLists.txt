@@ -12,7 +12,7 @@ orrery_library(orrery_region
   SOURCES
     options.cc region_keys.cc region_snapshot.cc group_storage.cc transport.cc proposals.cc reads.cc
     peer.cc ready.cc apply.cc split_region.cc membership.cc snapshot.cc log_claims.cc log_gc.cc consistency.cc
-    follower_watch.cc sleep.cc apply_queue.cc row_portions.cc log_retention.cc
+    follower_watch.cc sleep.cc apply_queue.cc row_portions.cc log_retention.cc old_entries.cc
     state_hash.cc snapshot_message.cc snapshot_sender.cc snapshot_receiver.cc
     store.cc store_messages.cc store_snapshots.cc store_destroy.cc store_sleep.cc change_members.cc
     merge_region.cc store_merge.cc

@@ -32,8 +32,8 @@ Result<ApplyRecord> DecodeApplyRecord(ByteView bytes) {
   return record;
 }
 
-std::optional<LogIndex> AppliedIn(EngineReader& reader, RegionId region) {
-  const auto row = reader.TryGet(ColumnFamily::kRaft, RaftRecordKey(region, RaftTag::kApplyState));
+std::optional<LogIndex> AppliedIn(Engine& engine, RegionId region) {
+  const auto row = engine.TryGet(ColumnFamily::kRaft, RaftRecordKey(region, RaftTag::kApplyState));
   if (!row || !row->ok() || !row->value()) return std::nullopt;
   const Result<ByteView> content = DecodeGroupRecord(region, RaftTag::kApplyState, *row->value());
   if (!content.ok()) return std::nullopt;
@@ -96,7 +96,13 @@ raft::InitialState GroupStorage::Initial() const {
   return raft::InitialState{.hard_state = hard_state_, .applied = applied_.applied, .conf = region_.conf};
 }
 
+bool GroupStorage::Prefetch(LogIndex begin, LogIndex end, size_t bytes_max) const {
+  return log_.IsCached(begin) || old_entries_.Want({begin, end, bytes_max});
+}
+
 Status GroupStorage::Entries(LogIndex begin, LogIndex end, size_t bytes_max, std::vector<raft::Entry>& out) const {
+  if (old_entries_.Take(log_, {begin, end, bytes_max}, out)) return Status::Ok();
+  // Also after a fetch that failed: this read tells what is wrong.
   std::vector<LogRecord> records;
   ORRERY_RETURN_IF_ERROR(log_.Entries(begin, end, bytes_max, records));
   out.reserve(out.size() + records.size());

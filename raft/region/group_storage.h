@@ -6,6 +6,7 @@
 #include "raft/core/log_reader.h"
 #include "raft/core/ready.h"
 #include "raft/core/types.h"
+#include "raft/region/old_entries.h"
 #include "storage/raft_log/log_store.h"
 
 namespace orrery {
@@ -17,9 +18,9 @@ struct ApplyRecord {
 };
 Bytes EncodeApplyRecord(const ApplyRecord& record);
 Result<ApplyRecord> DecodeApplyRecord(ByteView bytes);
-/// As of which entry the data is that `reader` shows, in its own words; nothing if they are not in memory. Never
+/// As of which entry the region's rows are, in the engine's own words; nothing if they are not in memory. Never
 /// suspends.
-std::optional<LogIndex> AppliedIn(EngineReader& reader, RegionId region);
+std::optional<LogIndex> AppliedIn(Engine& engine, RegionId region);
 
 /// GroupRecord::kRegionState: which peer of what region this replica is. As of the applied state: written in the batch
 /// that changes it.
@@ -53,6 +54,7 @@ class GroupStorage final : public raft::LogReader {
   LogIndex LastIndex() const override { return log_.LastIndex(); }
   Result<Term> TermAt(LogIndex index) const override { return log_.TermAt(index); }
   Status Entries(LogIndex begin, LogIndex end, size_t bytes_max, std::vector<raft::Entry>& out) const override;
+  bool Prefetch(LogIndex begin, LogIndex end, size_t bytes_max) const override;
   Result<raft::SnapshotMeta> Snapshot() const override;
 
   /// What `ready` wants persisted, but for its snapshot. Returns the bytes of the entries.
@@ -63,11 +65,13 @@ class GroupStorage final : public raft::LogReader {
   void ResetTo(WriteBatch& batch, const raft::SnapshotMeta& meta, const RegionRecord& record);
   void CompactTo(WriteBatch& batch, LogIndex index) { log_.CompactTo(batch, index); }
 
+  OldEntries& old_entries() { return old_entries_; }
   const ApplyRecord& applied() const { return applied_; }
   const RegionRecord& record() const { return region_; }
 
  private:
   GroupLog& log_;
+  mutable OldEntries old_entries_;  ///< A cache.
   raft::HardState hard_state_;
   ApplyRecord applied_;
   RegionRecord region_;

@@ -23,7 +23,8 @@ RegionCommand CompactCommand(LogIndex index) {
 /// absent members, which may hold the children's only other copy, must still be able to follow it by the log.
 void Peer::TickLogGc() {
   if (!is_leader() || SplitIsStuck()) return;
-  if (const std::optional<LogIndex> cut = retention_.Tick(*raft_, log_.FirstIndex(), applied_))
+  const auto is_aged = [this] { return context_.engine.HoldsAgedEntries(region_id()); };
+  if (const std::optional<LogIndex> cut = retention_.Tick(*raft_, log_.FirstIndex(), applied_, is_aged))
     ProposePeriodic(CompactCommand(*cut));
 }
 

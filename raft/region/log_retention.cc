@@ -7,6 +7,8 @@ namespace {
 
 /// log_entries_min keeps no more than this, and a cut that frees so much is worth its entry.
 constexpr uint64_t kLogStepBytes = uint64_t{1} << 20;
+/// Fewer aged entries cost less in RocksDB than their cut.
+constexpr uint64_t kAgedEntriesMin = 4;
 
 }  // namespace
 
@@ -26,7 +28,8 @@ void LogRetention::OnCompacted(LogIndex index) {
   share_.Set(sizes_.bytes());
 }
 
-std::optional<LogIndex> LogRetention::Tick(const raft::Raft& raft, LogIndex first, LogIndex applied) {
+std::optional<LogIndex> LogRetention::Tick(const raft::Raft& raft, LogIndex first, LogIndex applied,
+                                           FunctionRef<bool()> is_aged) {
   if (++ticks_ % options_.log_gc_ticks != 0) return std::nullopt;
   // However often the log is cut, a follower has an election timeout to keep up: one slow sync is worth no snapshot.
   if (ticks_ == options_.log_gc_ticks) claims_.Look(raft.progress(), applied);
@@ -40,6 +43,13 @@ std::optional<LogIndex> LogRetention::Tick(const raft::Raft& raft, LogIndex firs
   const uint64_t step = std::max<uint64_t>(2, options_.log_entries_min / 2);
   const bool frees_much =
       sizes_.bytes() > 2 * kLogStepBytes && safe >= first && safe >= sizes_.CutFor(sizes_.bytes() - kLogStepBytes);
+  if (is_aged()) {
+    const LogIndex everywhere = SafeToCompact(raft, applied, 0);
+    if (everywhere.value() + 1 >= first.value() + kAgedEntriesMin) {
+      ORRERY_PROBE(probes_, "region.log_gc.aged");
+      return everywhere;
+    }
+  }
   if (safe.value() + 1 < first.value() + step && !frees_much) return std::nullopt;
   return safe;
 }

@@ -9,6 +9,7 @@
 #include "raft/region/log_claims.h"
 #include "raft/region/log_sizes.h"
 #include "raft/region/options.h"
+#include "runtime/base/function_ref.h"
 
 namespace orrery {
 
@@ -37,7 +38,8 @@ class LogRetention {
   // --- Leader only ------------------------------------------------------------------------------------------------
 
   /// One tick. Returns the cut to propose, if one is due and worth an entry. `first`: the first index of the log.
-  std::optional<LogIndex> Tick(const raft::Raft& raft, LogIndex first, LogIndex applied);
+  /// `is_aged` answers as Engine::HoldsAgedEntries; then nothing is kept that all members have.
+  std::optional<LogIndex> Tick(const raft::Raft& raft, LogIndex first, LogIndex applied, FunctionRef<bool()> is_aged);
   /// The last position that may go if `keep_entries` stay behind `applied`.
   LogIndex SafeToCompact(const raft::Raft& raft, LogIndex applied, uint64_t keep_entries) const;
   LogClaims& claims() { return claims_; }

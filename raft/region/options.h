@@ -50,7 +50,8 @@ struct RegionOptions {
   /// Bytes of the same over all regions, which also bounds what dead stores may cost: above it, each gives up the same
   /// part. Range [1, 1 TiB]. Default 256 MiB.
   uint64_t log_bytes_max = uint64_t{256} << 20;
-  /// Entries kept although everybody has them, for followers that restart. Range [0, 1e12]. Default 1024.
+  /// Entries kept although everybody has them, for followers that restart, until they age in the journal.
+  /// Range [0, 1e12]. Default 1024.
   uint64_t log_entries_min = 1024;
   /// Ticks between two looks at the log's size. Range [1, 1e6]. Default 10.
   uint32_t log_gc_ticks = 10;

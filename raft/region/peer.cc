@@ -90,6 +90,7 @@ void Peer::Tick() {
   reads_.Tick();
   proposals_.StopGathering();
   apply_queue_.MakeDue();
+  storage_.old_entries().Tick();
   RepeatVoteRequests();
   AskWhetherRemoved();
   if (!SplitIsStuck()) unsettled_ticks_ = SplitSettled() ? 0 : unsettled_ticks_ + 1;

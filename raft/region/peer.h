@@ -70,6 +70,8 @@ class PeerHost {
   virtual void MarkDirty(Peer& peer) = 0;
   /// Raft wants `request.to` to have a snapshot.
   virtual void WantSnapshotSent(Peer& peer, const raft::Message& request) = 0;
+  /// A follower needs entries that are not in memory: read them, then call Peer::OnFetched.
+  virtual void WantFetched(Peer& peer, const OldEntries::Wish& wish) = 0;
   /// Raft accepted the staged snapshot that `ready` names: install it, then call Peer::OnInstalled.
   virtual void WantInstalled(Peer& peer, raft::Ready ready) = 0;
   /// The replica is no member any more, or was replaced: destroy it.
@@ -183,6 +185,8 @@ class Peer final : public Leadership {
   void CampaignAsFounder();
   void ReportUnreachable(StoreId store);
   void ReportSnapshotStatus(PeerId peer, bool delivered);
+  /// What OldEntries::Read gave for a wish from `begin` on.
+  void OnFetched(LogIndex begin, std::vector<raft::Entry> entries);
   /// The snapshot that WantInstalled named is durable. Suspends (reads the state machine back).
   Status OnInstalled(const raft::Ready& ready);
   /// Writes what the installation of `ready` needs besides the content. `state_of`: the region as of the snapshot.

@@ -50,6 +50,13 @@ void Peer::OnPersisted(raft::ReadyNumber number) {
   AfterStep();
 }
 
+void Peer::OnFetched(LogIndex begin, std::vector<raft::Entry> entries) {
+  storage_.old_entries().OnRead(begin, std::move(entries));
+  if (stopped_ || asleep() || !is_leader()) return storage_.old_entries().Rest();
+  raft_->ReportFetched();
+  AfterStep();
+}
+
 /// Something may have changed: look at it, and see to it in the next turn.
 void Peer::AfterStep() {
   if (StopIfFailed()) return;
@@ -71,6 +78,8 @@ void Peer::AfterStep() {
     if (context_.observer != nullptr) context_.observer->OnView(region_id(), view, raft_->conf());
     last_view_ = view;
   }
+  while (const std::optional<OldEntries::Wish> wish = storage_.old_entries().TakeWish())
+    host_.WantFetched(*this, *wish);
   // While a snapshot is installed nothing is collected: OnInstalled() asks again.
   if (!installing_ && raft_->HasReady()) host_.MarkDirty(*this);
 }
@@ -137,6 +146,7 @@ void Peer::OnSoftState(const raft::SoftState& state) {
   reads_.ForgetLease();
   retention_.claims().Clear();
   followers_.Clear();
+  storage_.old_entries().Rest();
   if (state.role == raft::Role::kLeader) {
     ORRERY_ASSERT(!announced_);  // Between two leaderships there was something else.
     ORRERY_LOG(context_.runtime.log, LogLevel::kInfo, "region", "region {}: peer {} leads in term {}",

@@ -1,5 +1,7 @@
 #include "raft/region/region_keys.h"
 
+#include "storage/key_codec.h"
+
 namespace orrery {
 namespace {
 
@@ -16,7 +18,7 @@ Bytes TombstoneKey(RegionId region) {
 }
 
 Bytes MachineKey(RegionId region, ByteView suffix) {
-  Bytes key = RegionKey("u/machine/", region);
+  Bytes key = RegionKey(kMachinePrefix, region);
   key.append(suffix);
   return key;
 }

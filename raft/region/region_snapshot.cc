@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "raft/region/group_storage.h"
 #include "runtime/base/assert.h"
 #include "runtime/fiber/long_work.h"
 
@@ -30,10 +29,6 @@ Result<std::optional<Bytes>> RegionSnapshot::Get(ColumnFamily family, ByteView r
 std::optional<Result<std::optional<Bytes>>> RegionSnapshot::TryGet(ColumnFamily family, ByteView row_key) const {
   ORRERY_ASSERT_THAT(region_->Contains(row_key), ToString(*region_));
   return state_->TryGet(family, row_key);
-}
-
-std::optional<LogIndex> RegionSnapshot::StoredApplied() const {
-  return AppliedIn(*state_, region_->id);
 }
 
 std::unique_ptr<EngineIterator> RegionSnapshot::Scan(ColumnFamily family, ByteView begin, ByteView end,

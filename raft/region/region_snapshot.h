@@ -30,10 +30,6 @@ class RegionSnapshot {
     return fences_ ? fences_->CheckOpen(begin, end, except_job) : Status::Ok();
   }
 
-  /// As applied(), but in the words of the state itself, for those who check the store; nothing if they are not in
-  /// memory.
-  std::optional<LogIndex> StoredApplied() const;
-
   /// The row, or nullopt if there is none. Requires: the region holds `row_key`. Suspends when it is not in memory.
   Result<std::optional<Bytes>> Get(ColumnFamily family, ByteView row_key) const;
   /// Never suspends; no value in the outer optional: only Get can tell.

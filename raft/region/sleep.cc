@@ -132,6 +132,7 @@ void Peer::FallAsleep() {
   reads_.Rest();  // The lease goes, too.
   apply_queue_.Rest();
   log_.Rest();
+  storage_.old_entries().Rest();
 }
 
 void Peer::SendSleepNote(EnvelopeItemKind kind, PeerId to, uint64_t round) {

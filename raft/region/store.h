@@ -18,6 +18,7 @@
 #include "raft/region/store_contacts.h"
 #include "raft/region/synced_regions.h"
 #include "raft/region/transport.h"
+#include "runtime/base/indexed_map.h"
 #include "runtime/fiber/mutex.h"
 #include "runtime/fiber/task.h"
 #include "runtime/fiber/task_group.h"
@@ -93,7 +94,7 @@ class Store final : private RaftTransport::Listener,
 
   /// nullptr if this store has no replica of the region. Dies with the next suspension.
   Peer* Find(RegionId region);
-  const std::map<RegionId, std::unique_ptr<Peer>>& peers() const { return peers_; }
+  const std::map<RegionId, std::unique_ptr<Peer>>& peers() const { return peers_.ordered(); }
   const std::map<RegionId, Tombstone>& tombstones() const { return tombstones_; }
   /// The replica that holds `row_key`; nullptr if none does. Dies with the next suspension.
   Peer* FindByKey(ByteView row_key);
@@ -155,6 +156,7 @@ class Store final : private RaftTransport::Listener,
   // PeerHost
   void MarkDirty(Peer& peer) override;
   void WantSnapshotSent(Peer& peer, const raft::Message& request) override;
+  void WantFetched(Peer& peer, const OldEntries::Wish& wish) override;
   void WantInstalled(Peer& peer, raft::Ready ready) override;
   void WantDestroyed(Peer& peer) override;
   bool WantStateHashed(Peer& peer, LogIndex index, Bytes replicated_extras,
@@ -240,7 +242,7 @@ class Store final : private RaftTransport::Listener,
   StoreBudgets budgets_;
   ChangedRegions changed_regions_;
   StoreContext context_;
-  std::map<RegionId, std::unique_ptr<Peer>> peers_;
+  IndexedMap<RegionId, std::unique_ptr<Peer>> peers_;
   RangeIndex ranges_;                         ///< Of replicas, claimed ones too, and of rows that are being cleared.
   std::map<RegionId, Tombstone> tombstones_;  ///< Of replicas given up.
   std::map<RegionId, Term> handed_over_;      ///< Since the store stops: what it led, and in which term.
@@ -262,7 +264,9 @@ class Store final : private RaftTransport::Listener,
 
   WriteBatch carried_;                     ///< For the next batch: records of peers that were just created.
   std::optional<Submission> unsubmitted_;  ///< The committer's queue was full.
-  std::set<RegionId> blocked_;             ///< What they applied waits for the engine's memory.
+  /// Wanted, and waiting for their regions to write the last portion of a batch.
+  std::vector<std::pair<RegionId, raft::Message>> snapshots_postponed_;
+  std::set<RegionId> blocked_;  ///< What they applied waits for the engine's memory.
   Instant next_tick_ = Instant::Min();
   bool asks_presence_ = false;           ///< Of all contacts_, in the next turn.
   std::vector<StoreLife> presence_for_;  ///< They have asked.
@@ -277,6 +281,7 @@ class Store final : private RaftTransport::Listener,
   SnapshotSender sender_;
   SnapshotReceiver receiver_;
   HelperQueue helpers_;  ///< Installs and destructions.
+  HelperQueue fetches_;  ///< Of old entries.
   TaskGroup hashes_;
   size_t checksums_ = 0;  ///< Under way.
   Task loop_;

@@ -1,3 +1,6 @@
+#include <algorithm>
+#include <iterator>
+
 #include "raft/core/codec.h"
 #include "raft/region/observer.h"
 #include "raft/region/region_keys.h"
@@ -33,14 +36,23 @@ void Store::BeginSnapshotSends() {
     return;
   }
   std::vector<std::pair<RegionId, raft::Message>> wanted;
-  wanted.swap(snapshots_wanted_);
+  wanted.swap(snapshots_postponed_);
+  std::ranges::move(snapshots_wanted_, std::back_inserter(wanted));
+  snapshots_wanted_.clear();
   for (auto& [region, message] : wanted) {
     Peer* peer = Find(region);
-    if (peer == nullptr || !peer->is_leader()) continue;
+    if (peer == nullptr || !peer->is_leader() || peer->term() != message.term) continue;
+    if (peer->applies_in_portions()) {
+      // Its readers see a state that was pinned without the deferred rows.
+      ORRERY_PROBE(parts_.runtime.probes, "region.snapshot.awaits_portions");
+      snapshots_postponed_.emplace_back(region, std::move(message));
+      continue;
+    }
     const raft::Member* member = peer->conf().Find(message.to);
     bool begun = false;
     // Past a split that is not settled a snapshot would take the children from the follower.
-    if (member != nullptr && peer->MaySkipSplit(message.to) && !peer->stopped()) {
+    const bool may_send = member != nullptr && peer->MaySkipSplit(message.to) && !peer->stopped();
+    if (may_send && parts_.engine.Reveal(MachineRows(region)).ok()) {
       const Result<PeerAddress> address = DecodePeerAddress(member->context.view());
       auto& install = std::get<raft::InstallSnapshot>(message.body);
       install.meta = peer->AppliedMeta();

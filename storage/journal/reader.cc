@@ -136,7 +136,7 @@ Status Reader::NoteGroup(ByteView payload, Position at, uint64_t sequence) {
   return ForEachRecord(payload, at, [&](RecordKind kind, ByteView body, Position body_at) -> Status {
     if (kind == RecordKind::kBatch) {
       ORRERY_ASSIGN_OR_RETURN(const WriteBatch batch, DecodeBatch(body));
-      TrackLogRows(batch, body_at, held_);
+      held_.Track(batch, body_at);
     } else if (kind == RecordKind::kIngested && sequence >= checkpoint_.flushed_sequence) {
       Decoder in(body);
       const uint8_t family = in.Fixed8();
@@ -220,10 +220,12 @@ Result<WriteBatch> Reader::Next() {
     }
     ORRERY_RETURN_IF_ERROR(replayed);
   }
-  for (Bytes value; !held_.empty() && out.size_bytes() < kReplayBatchBytes; held_.erase(held_.begin())) {
-    value.clear();
-    ORRERY_RETURN_IF_ERROR(files_.Read(held_.begin()->second, value));
-    out.Put(ColumnFamily::kRaft, held_.begin()->first.Key(), value);
+  for (Bytes value; out.size_bytes() < kReplayBatchBytes; value.clear()) {
+    const std::optional<HeldRows::Row> row = held_.From({});
+    if (!row) break;
+    ORRERY_RETURN_IF_ERROR(files_.Read(row->extent, value));
+    out.Put(ColumnFamily::kRaft, row->name.Key(), value);
+    held_.Erase(row->name);
   }
   return out;
 }

@@ -188,12 +188,30 @@ uint64_t Writer::CutGroup() {
   return next_sequence_;
 }
 
+Writer::Start Writer::FirstWithin(uint64_t weight_max) const {
+  auto first = segments_.begin();
+  for (uint64_t left = closed_weight_ + segments_.back().weight(); left > weight_max && first + 1 != segments_.end();
+       ++first) {
+    left -= first->weight();
+  }
+  return first->start;
+}
+
 Writer::Start Writer::CutTo(uint64_t weight_max) {
   const std::lock_guard lock(mutex_);
   if (segments_.back().weight() > weight_max) BeginSegment();
-  auto first = segments_.begin();
-  for (uint64_t left = closed_weight_ + segments_.back().weight(); left > weight_max; ++first) left -= first->weight();
-  return first->start;
+  return FirstWithin(weight_max);
+}
+
+Writer::Start Writer::StartWithin(uint64_t weight_max) const {
+  const std::lock_guard lock(mutex_);
+  return FirstWithin(weight_max);
+}
+
+Writer::Start Writer::StartOf(uint64_t generation) const {
+  const std::lock_guard lock(mutex_);
+  const uint64_t first = segments_.front().start.generation;
+  return segments_.at(std::max(generation, first) - first).start;
 }
 
 Status Writer::Release(uint64_t generation, size_t spares_max) {
@@ -231,6 +249,11 @@ uint64_t Writer::weight() const {
 bool Writer::has_unwritten() const {
   const std::lock_guard lock(mutex_);
   return !groups_.empty();
+}
+
+Position Writer::end() const {
+  const std::lock_guard lock(mutex_);
+  return {segments_.back().start.generation, segments_.back().bytes};
 }
 
 Position Writer::durable_end() const {

@@ -53,6 +53,10 @@ class Writer {
   uint64_t CutGroup();
   /// The oldest segment from which on at most `weight_max` is left. It ends the present segment if that is needed.
   Start CutTo(uint64_t weight_max);
+  /// The oldest segment from which on at most `weight_max` is left, or else the present one.
+  Start StartWithin(uint64_t weight_max) const;
+  /// The oldest segment that is not before `generation`. Requires: that is not later than the present one.
+  Start StartOf(uint64_t generation) const;
   /// The segments before `generation` are free. Keeps at most `spares_max` of their files for reuse, none of them
   /// oversized, and removes the others. The errors of Disk. Blocks.
   Status Release(uint64_t generation, size_t spares_max);
@@ -60,6 +64,8 @@ class Writer {
   /// The bytes of the segments that are not free; more where their rows are so small that replay is slower.
   uint64_t weight() const;
   bool has_unwritten() const;
+  /// All later records lie at or behind it.
+  Position end() const;
   /// Everything before it is durable.
   Position durable_end() const;
   /// Of the last group that this writer has synced; 0 if there is none.
@@ -88,6 +94,7 @@ class Writer {
   Group& OpenGroup();
   void CloseGroup();
   void BeginSegment();
+  Start FirstWithin(uint64_t weight_max) const;
 
   // These require `writing_`, and block.
   Status WriteGroups();

@@ -73,6 +73,9 @@ class GroupLog {
   /// the batch that carries [begin, end) was handed to the committer.
   Status Entries(LogIndex begin, LogIndex end, size_t bytes_max, std::vector<LogRecord>& out);
 
+  /// Whether Entries from `index` on come from memory.
+  bool IsCached(LogIndex index) const { return cache_.Contains(index); }
+
   /// Nobody will ask for entries for long: gives memory back.
   void Rest();
 

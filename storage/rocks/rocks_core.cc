@@ -160,6 +160,10 @@ Status RocksCore::ExpandRanges(const WriteBatch& batch, WriteBatch* expanded) {
 }
 
 Status RocksCore::DeleteKeys(const KeyRange& range) {
+  for (Status revealed = journal.Reveal(range); !revealed.ok(); revealed = journal.Reveal(range)) {
+    if (revealed.code() != StatusCode::kBusy) return revealed;
+    runtime.scheduler.SleepFor(kRetryPause);
+  }
   for (Bytes next = range.begin;;) {
     WriteBatch batch;
     rocksdb::Status status;
@@ -208,6 +212,11 @@ Status RocksCore::Apply(const WriteBatch& batch) {
   const WriteBatch* applied = &batch;
   if (batch.has_ranges()) {
     Status status;
+    batch.ForEach([&](const WriteBatch::Change& change) {
+      if (change.kind != WriteBatch::Kind::kDeleteRange || !status.ok()) return;
+      status = journal.Reveal({.family = change.family, .begin = Bytes(change.key), .end = Bytes(change.value)});
+    });
+    ORRERY_RETURN_IF_ERROR(status);
     Inline([&] { status = ExpandRanges(batch, &expanded); });
     ORRERY_RETURN_IF_ERROR(WriteStatus(status, "delete range"));
     if (expanded.empty()) return Status::Ok();

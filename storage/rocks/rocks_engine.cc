@@ -155,10 +155,14 @@ Status RocksSnapshot::ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, 
 }
 
 Result<std::optional<Bytes>> RocksEngine::Get(ColumnFamily family, ByteView key) {
+  if (const Bytes* const value = core_->journal.FindDeferred(family, key)) return std::optional(*value);
   return RocksGet(*core_, nullptr, family, key);
 }
 
 std::optional<Result<std::optional<Bytes>>> RocksEngine::TryGet(ColumnFamily family, ByteView key) {
+  if (const Bytes* const value = core_->journal.FindDeferred(family, key)) {
+    return Result<std::optional<Bytes>>(std::optional(*value));
+  }
   return RocksTryGet(*core_, nullptr, family, key);
 }
 
@@ -169,6 +173,12 @@ std::unique_ptr<EngineIterator> RocksEngine::NewIterator(const KeyRange& range) 
 
 Status RocksEngine::ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) {
   return core_->log->ScanNow(range, visit);
+}
+
+Result<std::vector<Bytes>> RocksEngine::ReadEntries(RegionId region, LogIndex begin, LogIndex end, size_t bytes_max) {
+  Result<std::vector<Bytes>> held = core_->journal.ReadHeldEntries(region, begin, end, bytes_max);
+  if (!held.ok() || !held->empty()) return held;
+  return Engine::ReadEntries(region, begin, end, bytes_max);
 }
 
 std::unique_ptr<EngineSnapshot> RocksEngine::TakeSnapshot() {

@@ -58,6 +58,10 @@ class RocksEngine final : public Engine {
   std::vector<EngineFigure> Figures() override;
   Status Flush() override;
   Status StartJournal() override { return core_->journal.Start(); }
+  void DeferRows() override { core_->journal.DeferRows(); }
+  Status Reveal(const KeyRange& range) override { return core_->journal.Reveal(range); }
+  bool HoldsAgedEntries(RegionId region) override { return core_->journal.HoldsAgedEntries(region); }
+  Result<std::vector<Bytes>> ReadEntries(RegionId region, LogIndex begin, LogIndex end, size_t bytes_max) override;
   EngineBacklog Backlog() override;
   std::optional<Bytes> Observe(RowObserver* observer) override {
     core_->observer = observer;

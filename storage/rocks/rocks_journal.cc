@@ -2,6 +2,7 @@
 
 #include <rocksdb/file_system.h>
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -17,6 +18,7 @@
 namespace orrery {
 namespace {
 
+using journal::HeldRows;
 using journal::LogRow;
 using journal::RecordKind;
 
@@ -25,15 +27,26 @@ constexpr Duration kJournalRetryPause = milliseconds(1);
 constexpr Duration kKeeperPause = milliseconds(250);
 constexpr TunableSize kSpillStepRows("size.storage.spilled_rows", 1024);
 constexpr uint64_t kSpillStepBytes = uint64_t{1} << 20;
+/// Fewer live entries are no reason to keep segments whose space is due.
+constexpr TunableSize kSparedRowsMin("size.storage.spared_rows", 256);
+/// Leaving rows out of a batch copies the others, which pays only if they are small on average.
+constexpr size_t kDeferringRowBytesMax = 4096;
 
 /// A checkpoint begins at three quarters of the size and leaves half; at twice the size writes wait for it.
+/// Entries are aged behind a quarter.
 struct JournalLimits {
   explicit JournalLimits(const EngineOptions& options)
-      : kept(options.wal_bytes_max / 2), due(options.wal_bytes_max / 4 * 3), full(options.wal_bytes_max * 2) {}
+      : young(options.wal_bytes_max / 4),
+        kept(options.wal_bytes_max / 2),
+        due(options.wal_bytes_max / 4 * 3),
+        full(options.wal_bytes_max * 2),
+        deferred_bytes(options.wal_bytes_max / 32) {}
 
+  uint64_t young;
   uint64_t kept;
   uint64_t due;
   uint64_t full;
+  uint64_t deferred_bytes;  ///< With more in memory, further rows enter RocksDB at once.
 };
 
 }  // namespace
@@ -132,11 +145,11 @@ Bytes RocksJournal::Patched(const WriteBatch& batch) const {
   Encoder out(body);
   size_t done = 0;
   for (const WriteBatch::Excerpt& excerpt : batch.excerpts()) {
-    const auto entry = held_.find({excerpt.region, excerpt.index});
-    if (entry == held_.end() || entry->second.at >= durable) continue;
-    ORRERY_ASSERT(excerpt.before_end <= entry->second.bytes);
+    const std::optional<journal::Extent> entry = held_.Find({excerpt.region, excerpt.index});
+    if (!entry || entry->at >= durable) continue;
+    ORRERY_ASSERT(excerpt.before_end <= entry->bytes);
     if (body.empty()) out.Fixed32(Crc32c(whole));
-    const journal::Position at = entry->second.at + (entry->second.bytes - excerpt.before_end);
+    const journal::Position at = entry->at + (entry->bytes - excerpt.before_end);
     out.LengthPrefixed(whole.substr(done, excerpt.at - done));
     out.Varint(at.generation).Varint(at.offset).Varint(excerpt.bytes);
     done = excerpt.at + excerpt.bytes;
@@ -153,31 +166,52 @@ rocksdb::Status RocksJournal::Apply(const WriteBatch& batch) {
     ORRERY_PROBE(core_.runtime.probes, "storage.journal.full");
     return rocksdb::Status::Incomplete();
   }
-  bool has_log_rows = false;
-  batch.ForEach([&](const WriteBatch::Change& change) {
-    has_log_rows = has_log_rows || LogRow::Of(change.family, change.key).has_value();
-  });
-  WriteBatch rest;
-  if (has_log_rows) {
-    batch.ForEach([&](const WriteBatch::Change& change) {
-      const std::optional<LogRow> row = LogRow::Of(change.family, change.key);
-      // A held entry is not in RocksDB. An earlier version of a held hard state may be.
-      const bool stays = row && (change.kind == WriteBatch::Kind::kPut || (row->is_entry() && held_.contains(*row)));
-      if (!stays) rest.Add(change);
-    });
-  }
-  const WriteBatch& rows = has_log_rows ? rest : batch;
-  const Bytes patched = has_log_rows ? Bytes() : Patched(batch);
+  const bool defers = may_defer_ && deferred_.bytes() < limits.deferred_bytes &&
+                      batch.size_bytes() <= batch.count() * kDeferringRowBytesMax;
+  sorted_.Sort(batch, held_, defers);
+  const Bytes patched = sorted_.has_log_rows() ? Bytes() : Patched(batch);
   const std::lock_guard lock(applying_);
-  if (rocksdb::Status written = core_.Write(rows, RocksCore::WalUse::kBypass); !written.ok()) return written;
-  if (!patched.empty()) {
-    ORRERY_PROBE(core_.runtime.probes, "storage.journal.value_referred_to");
-    writer_->Append(RecordKind::kPatchedBatch, patched, batch.count());
-  } else {
-    const journal::Position at = writer_->Append(RecordKind::kBatch, batch.Encoded(), batch.count());
-    if (has_log_rows) journal::TrackLogRows(batch, at, held_);
+  if (rocksdb::Status written = core_.Write(sorted_.for_tables(), RocksCore::WalUse::kBypass); !written.ok()) {
+    return written;
   }
+  if (!patched.empty()) ORRERY_PROBE(core_.runtime.probes, "storage.journal.value_referred_to");
+  const journal::Position at = patched.empty() ? writer_->Append(RecordKind::kBatch, batch.Encoded(), batch.count())
+                                               : writer_->Append(RecordKind::kPatchedBatch, patched, batch.count());
+  if (sorted_.has_log_rows()) ++appends_;
+  sorted_.Track(at, held_, deferred_);
   return rocksdb::Status::OK();
+}
+
+const Bytes* RocksJournal::FindDeferred(ColumnFamily family, ByteView key) const {
+  const std::optional<journal::DeferredRow> row = journal::DeferredRow::Of(family, key);
+  return row ? deferred_.Find(*row) : nullptr;
+}
+
+Status RocksJournal::Reveal(const KeyRange& range) {
+  WriteBatch rows;
+  deferred_.CopyTo(range, rows);
+  if (rows.empty()) return Status::Ok();
+  rocksdb::Status written;
+  core_.Inline([&] { written = core_.Write(rows, RocksCore::WalUse::kBypass); });
+  if (written.IsIncomplete()) return FromRocks(written);
+  ORRERY_RETURN_IF_ERROR(core_.WriteStatus(FromRocks(written), "write"));
+  ORRERY_PROBE(core_.runtime.probes, "storage.journal.revealed");
+  core_.present.reset();
+  deferred_.Erase(rows);
+  return Status::Ok();
+}
+
+void RocksJournal::NoteRound() {
+  if (!is_active_) return;
+  std::shift_right(rounds_.begin(), rounds_.end(), 1);
+  rounds_.front() = {.end = writer_->end(), .appends = appends_};
+}
+
+bool RocksJournal::HoldsAgedEntries(RegionId region) const {
+  const std::optional<HeldRows::Row> first = held_.From({region, LogIndex(1)});
+  if (!first || first->name.region != region) return false;
+  return first->extent.at < rounds_[kAgingRounds - 1].end ||
+         first->extent.at.generation < writer_->StartWithin(JournalLimits(core_.options).young).generation;
 }
 
 void RocksJournal::NoteIngested(const PendingImport& import) {
@@ -198,26 +232,48 @@ Status RocksJournal::Sync(Lane lane) {
 }
 
 /// From any thread. Blocks.
-Status RocksJournal::ReadHeld(const journal::HeldRows::value_type& row, journal::SegmentFiles& files,
-                              Bytes& value) const {
+Status RocksJournal::ReadHeld(const HeldRows::Row& row, journal::SegmentFiles& files, Bytes& value) const {
   value.clear();
-  ORRERY_RETURN_IF_ERROR(writer_->Read(row.second, files, value));
-  const Status verified = row.first.Verify(value);
-  return verified.ok() ? verified : verified.Wrap(journal::SegmentPath(core_.options.folder, row.second.at.generation));
+  ORRERY_RETURN_IF_ERROR(writer_->Read(row.extent, files, value));
+  const Status verified = row.name.Verify(value);
+  return verified.ok() ? verified : verified.Wrap(journal::SegmentPath(core_.options.folder, row.extent.at.generation));
+}
+
+Result<std::vector<Bytes>> RocksJournal::ReadHeldEntries(RegionId region, LogIndex begin, LogIndex end,
+                                                         size_t bytes_max) {
+  if (!held_.Find({region, begin})) return std::vector<Bytes>();
+  const MutexLock lock(reading_);
+  std::vector<HeldRows::Row> rows;
+  size_t bytes = 0;
+  for (LogRow row{region, begin}; row.index < end && bytes < bytes_max; row = row.Next()) {
+    const std::optional<journal::Extent> extent = held_.Find(row);
+    if (!extent) break;
+    rows.push_back({row, *extent});
+    bytes += extent->bytes;
+  }
+  std::vector<Bytes> values(rows.size());
+  if (rows.empty()) return values;
+  Status read;
+  core_.runtime.offload.Run(Lane::kRead, [&] {
+    journal::SegmentFiles files(core_.runtime.disk, core_.options.folder);
+    for (size_t i = 0; i < rows.size() && read.ok(); ++i) read = ReadHeld(rows[i], files, values[i]);
+  });
+  ORRERY_RETURN_IF_ERROR(core_.ReadStatus(read));
+  return values;
 }
 
 Status RocksJournal::ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) {
   if (range.family != ColumnFamily::kRaft) return RocksScanNow(core_, nullptr, range, visit);
   journal::SegmentFiles files(core_.runtime.disk, core_.options.folder);
-  auto next = held_.lower_bound(LogRow::AtOrBefore(range.begin));
+  std::optional<HeldRows::Row> next = held_.From(LogRow::AtOrBefore(range.begin));
   Status read;
   bool goes_on = true;
   Bytes key;
   Bytes value;
   // Visits the held rows up to `last`; an empty one stands for the end.
   const auto visit_held = [&](ByteView last) {
-    for (; goes_on && next != held_.end(); ++next) {
-      Bytes candidate = next->first.Key();
+    for (; goes_on && next; next = held_.From(next->name.Next())) {
+      Bytes candidate = next->name.Key();
       if ((!last.empty() && candidate > last) || (!range.end.empty() && candidate >= range.end)) return;
       if (candidate < range.begin) continue;
       ORRERY_PROBE(core_.runtime.probes, "storage.journal.row_read");
@@ -250,13 +306,13 @@ Status RocksJournal::WriteUnjournaled(FunctionRef<const WriteBatch&()> batch) {
 /// Moves the log rows that older segments still hold into RocksDB.
 Status RocksJournal::Spill(uint64_t before_generation) {
   for (std::optional<LogRow> from = LogRow(); from;) {
-    std::vector<journal::HeldRows::value_type> rows;
-    auto next = held_.lower_bound(*from);
-    for (uint64_t seen = 0, bytes = 0;
-         next != held_.end() && !kSpillStepRows.ReachedBy(seen) && bytes < kSpillStepBytes; ++next, ++seen) {
-      if (next->second.at.generation < before_generation) bytes += rows.emplace_back(*next).second.bytes;
+    std::vector<HeldRows::Row> rows;
+    std::optional<HeldRows::Row> next = held_.From(*from);
+    for (uint64_t seen = 0, bytes = 0; next && !kSpillStepRows.ReachedBy(seen) && bytes < kSpillStepBytes; ++seen) {
+      if (next->extent.at.generation < before_generation) bytes += rows.emplace_back(*next).extent.bytes;
+      next = held_.From(next->name.Next());
     }
-    from = next == held_.end() ? std::nullopt : std::optional(next->first);
+    from = next ? std::optional(next->name) : std::nullopt;
     if (rows.empty()) {
       core_.runtime.scheduler.Yield();
       continue;
@@ -268,15 +324,12 @@ Status RocksJournal::Spill(uint64_t before_generation) {
       for (size_t i = 0; i < rows.size() && read.ok(); ++i) read = ReadHeld(rows[i], files, values[i]);
     });
     ORRERY_RETURN_IF_ERROR(read);
-    const auto is_unchanged = [this](const journal::HeldRows::value_type& row) {
-      const auto now = held_.find(row.first);
-      return now != held_.end() && now->second == row.second;
-    };
+    const auto is_unchanged = [this](const HeldRows::Row& row) { return held_.Find(row.name) == row.extent; };
     WriteBatch batch;
     const auto unchanged_rows = [&]() -> const WriteBatch& {
       batch.Clear();
       for (size_t i = 0; i < rows.size(); ++i) {
-        if (is_unchanged(rows[i])) batch.Put(ColumnFamily::kRaft, rows[i].first.Key(), values[i]);
+        if (is_unchanged(rows[i])) batch.Put(ColumnFamily::kRaft, rows[i].name.Key(), values[i]);
       }
       return batch;
     };
@@ -284,19 +337,45 @@ Status RocksJournal::Spill(uint64_t before_generation) {
     ORRERY_PROBE(core_.runtime.probes, "storage.journal.spilled");
     spilled_rows_ += batch.count();
     for (const auto& row : rows) {
-      if (is_unchanged(row)) held_.erase(row.first);
+      if (is_unchanged(row)) held_.Erase(row.name);
     }
   }
   return Status::Ok();
 }
 
-Status RocksJournal::MakeCheckpoint(uint64_t weight_max, size_t spares_max) {
+/// Moves all rows that are deferred now into RocksDB, with these values or later ones.
+Status RocksJournal::RevealAll() {
+  const std::vector<RegionId> regions = deferred_.Regions();
+  for (size_t done = 0; done < regions.size(); core_.runtime.scheduler.Yield()) {
+    WriteBatch batch;
+    size_t next = done;
+    const auto present_rows = [&]() -> const WriteBatch& {
+      batch.Clear();
+      for (next = done; next < regions.size() && !kSpillStepRows.ReachedBy(batch.count()); ++next) {
+        deferred_.CopyTo(regions[next], batch);
+      }
+      return batch;
+    };
+    ORRERY_RETURN_IF_ERROR(WriteUnjournaled(present_rows));
+    ORRERY_PROBE(core_.runtime.probes, "storage.journal.revealed_by_checkpoint");
+    deferred_.Erase(batch);
+    done = next;
+  }
+  return Status::Ok();
+}
+
+Status RocksJournal::MakeCheckpoint(FunctionRef<journal::Writer::Start()> choose_start, size_t spares_max) {
   const MutexLock lock(checkpointing_);
-  const journal::Writer::Start start = writer_->CutTo(weight_max);
+  const journal::Writer::Start start = choose_start();
   ORRERY_RETURN_IF_ERROR(core_.WriteStatus(Spill(start.generation), "journal"));
   // After the spill, so that no batch from here on refers to an entry before the start.
   const uint64_t flushed = writer_->CutGroup();
+  // After the cut, since a recovery replays nothing from before it.
+  ORRERY_RETURN_IF_ERROR(core_.WriteStatus(RevealAll(), "journal"));
   ORRERY_RETURN_IF_ERROR(core_.FlushFamilies());
+  // A read that began before the spill may still use the segments that become free.
+  reading_.Lock();
+  reading_.Unlock();
   const SyncedSizes::File manifest = core_.manifest_guard.synced();
   const journal::Checkpoint checkpoint{salt_, start.generation, start.sequence, flushed, manifest};
   Status status;
@@ -313,11 +392,19 @@ Status RocksJournal::MakeCheckpoint(uint64_t weight_max, size_t spares_max) {
   return core_.WriteStatus(status, "journal");
 }
 
-Status RocksJournal::Empty(bool keeps_spares) {
+Status RocksJournal::Empty(bool is_routine) {
   const uint64_t segments = writer_->counts().segments;
   const uint64_t needed = segments - std::exchange(segments_at_empty_, segments);
-  // Each call begins a segment itself.
-  return MakeCheckpoint(0, keeps_spares && needed > 1 ? needed : 0);
+  const auto choose_start = [&] {
+    const Round& spared = rounds_.back();
+    if (!is_routine || !kSparedRowsMin.ReachedBy(std::min<uint64_t>(held_.size(), appends_ - spared.appends))) {
+      return writer_->CutTo(0);
+    }
+    ORRERY_PROBE(core_.runtime.probes, "storage.journal.recent_entries_spared");
+    return writer_->StartOf(spared.end.generation);
+  };
+  // A call that frees everything begins a segment itself.
+  return MakeCheckpoint(choose_start, is_routine && needed > 1 ? needed : 0);
 }
 
 void RocksJournal::StartKeeper() {
@@ -328,7 +415,7 @@ void RocksJournal::Keep() {
   const JournalLimits limits(core_.options);
   for (Status status; status.ok();) {
     if (writer_->weight() >= limits.due) {
-      status = MakeCheckpoint(limits.kept, SIZE_MAX);
+      status = MakeCheckpoint([&] { return writer_->CutTo(limits.kept); }, SIZE_MAX);
       continue;
     }
     const uint64_t durable = writer_->durable_sequence();

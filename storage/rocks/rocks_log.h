@@ -37,9 +37,9 @@ class RocksLog {
   virtual Status Sync(Lane lane) = 0;
   /// As EngineReader::ScanNow, with its errors. It includes the rows that only the log holds.
   virtual Status ScanNow(const KeyRange& range, FunctionRef<bool(ByteView key, ByteView value)> visit) = 0;
-  /// Moves everything into tables. With `keeps_spares`, a log that reuses its files keeps as many free ones as were
-  /// needed since the last call. Suspends.
-  virtual Status Empty(bool keeps_spares) = 0;
+  /// Moves everything into tables. With `is_routine`, a busy journal keeps its recent entries, and as many free files
+  /// as were needed since the last call. Suspends.
+  virtual Status Empty(bool is_routine) = 0;
 
   /// Whether the log occupies space that only Empty frees.
   virtual bool has_garbage() const = 0;

@@ -51,6 +51,7 @@ class DeletionFlusher {
 
   /// One round. Suspends if it flushes.
   Status Run() {
+    core_.journal.NoteRound();
     uint64_t deletions = 0;
     uint64_t file_bytes = 0;
     bool logs_were_cut = false;

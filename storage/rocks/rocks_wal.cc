@@ -36,7 +36,7 @@ Status RocksWal::ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteV
   return RocksScanNow(core_, nullptr, range, visit);
 }
 
-Status RocksWal::Empty(bool /*keeps_spares*/) {
+Status RocksWal::Empty(bool /*is_routine*/) {
   return core_.FlushFamilies();
 }
 

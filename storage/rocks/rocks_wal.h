@@ -20,7 +20,7 @@ class RocksWal final : public RocksLog {
   void NoteIngested(const PendingImport& /*import*/) override {}
   Status Sync(Lane lane) override;
   Status ScanNow(const KeyRange& range, FunctionRef<bool(ByteView key, ByteView value)> visit) override;
-  Status Empty(bool keeps_spares) override;
+  Status Empty(bool is_routine) override;
   bool has_garbage() const override { return false; }
   void AddFigures(std::vector<EngineFigure>& /*figures*/) const override {}
 

@@ -1,6 +1,9 @@
 #include "server/store/raw/raw_reader.h"
 
+#include <algorithm>
+
 #include "raft/kv/data_machine.h"
+#include "raft/region/group_storage.h"
 #include "raft/region/observer.h"
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"
@@ -46,7 +49,9 @@ Result<RawState> RawReader::StateOf(const Target& target, LogIndex came, Result<
   if (peer != nullptr && peer->settled()) {
     clock_ms = peer->machine_as<DataMachine>().memory().clock_ms();
   }
-  return RawState{.snapshot = *std::move(snapshot), .clock_ms = clock_ms, .came = came};
+  const StoreParts& store = parts_.store.parts();
+  const std::optional<LogIndex> stored = store.observer == nullptr ? std::nullopt : AppliedIn(store.engine, region.id);
+  return RawState{.snapshot = *std::move(snapshot), .clock_ms = clock_ms, .came = came, .stored_applied = stored};
 }
 
 Result<RawState> RawReader::Await(const kvrpcpb::Context& context, Deadline deadline) {
@@ -227,8 +232,9 @@ Status RawReader::LogTime(RegionId region, Deadline deadline) {
 void RawReader::OnAnswered(const RawState& state) const {
   StoreObserver* const observer = parts_.store.parts().observer;
   if (observer == nullptr) return;
-  const std::optional<LogIndex> applied = state.snapshot.StoredApplied();
-  if (applied) observer->OnReadAnswered(state.snapshot.region().id, state.came, *applied);
+  const LogIndex applied = state.snapshot.applied();
+  observer->OnReadAnswered(state.snapshot.region().id, state.came,
+                           std::min(applied, state.stored_applied.value_or(applied)));
 }
 
 Status RawReader::StopStore(const Status& why) const {

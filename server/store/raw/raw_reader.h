@@ -29,6 +29,8 @@ struct RawState {
   /// Absent while the replica is between two states (Peer::settled): rows that never expire can be read all the same.
   std::optional<uint64_t> clock_ms;
   LogIndex came;  ///< Of StoreObserver::OnReadCame.
+  /// For the observer: what the engine had applied when the snapshot was taken, if that was in memory.
+  std::optional<LogIndex> stored_applied;
 };
 
 /// The rows of one state that are present. For fibers: all suspends. Errors are those of the disk, and end the process;
