@@ -27,7 +27,8 @@ orrery_fuzz_target(orrery_pd_command_fuzz SOURCE fuzz/command_fuzz.cc LIBRARIES 
 
 # The requests of etcd's clients, evaluated on that value.
 orrery_library(orrery_pd_etcd
-  SOURCES etcd/etcd_draft.cc etcd/etcd_keys.cc etcd/etcd_lessor.cc etcd/etcd_validation.cc etcd/etcd_watchers.cc
+  SOURCES etcd/etcd_draft.cc etcd/etcd_keys.cc etcd/etcd_lessor.cc etcd/etcd_validation.cc etcd/etcd_watch_index.cc
+    etcd/etcd_watchers.cc
   LIBRARIES orrery_pd orrery_etcd_proto)
 orrery_test(orrery_pd_etcd_test SOURCES etcd/etcd_test.cc LIBRARIES orrery_pd_etcd)
 

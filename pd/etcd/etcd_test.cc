@@ -1,7 +1,10 @@
 #include <doctest/doctest.h>
 #include <google/protobuf/text_format.h>
 
+#include <array>
+#include <deque>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -12,6 +15,7 @@
 #include "pd/etcd/etcd_watchers.h"
 #include "pd/pd_machine.h"
 #include "runtime/base/hex.h"
+#include "runtime/base/tunable_size.h"
 
 // What etcd itself defines is compared with it in tests/clients/etcd. These are about what Orrery adds: batches, rows
 // and limits.
@@ -71,6 +75,7 @@ class EtcdScene {
   }
 
   EtcdState state;
+  EtcdWatchIndex index{Random(1)};
   std::map<Bytes, Bytes> rows;
   Instant now;
   int64_t floor = 0;
@@ -222,7 +227,7 @@ TEST_CASE("etcd: a watcher gets the deletions at the compacted revision, and one
   scene.Ask("delete_range { key: 'a' }");
   scene.Ask("compact { revision: 3 }");
   scene.Run({});
-  EtcdWatchers watchers;
+  EtcdWatchers watchers(scene.index, [] {});
   Send(watchers, scene.state, "create_request { key: 'a' start_revision: 2 }");
   Send(watchers, scene.state, "create_request { key: 'a' start_revision: 3 prev_kv: true }");
   CHECK(Drain(watchers, scene.state) ==
@@ -235,7 +240,7 @@ TEST_CASE("etcd: after a jump, only revisions of another history are refused") {
   EtcdScene scene;
   scene.Ask("put { key: 'a' value: 'old' }");
   scene.floor = 1000;
-  EtcdWatchers watchers;
+  EtcdWatchers watchers(scene.index, [] {});
   Send(watchers, scene.state, "create_request { key: 'a' start_revision: 3 }");
   Send(watchers, scene.state, "create_request { key: 'a' start_revision: 4 }");
   CHECK(Drain(watchers, scene.state).empty());
@@ -245,8 +250,8 @@ TEST_CASE("etcd: after a jump, only revisions of another history are refused") {
   scene.Ask("put { key: 'a' }");
   CHECK(Drain(watchers, scene.state) ==
         std::vector<std::string>{
-            "header { revision: 1000 } events { kv { key: \"a\" create_revision: 2 mod_revision: 1000 version: 2 } }",
-            "header { revision: 1000 } watch_id: 1 canceled: true compact_revision: 1000"});
+            "header { revision: 1000 } watch_id: 1 canceled: true compact_revision: 1000",
+            "header { revision: 1000 } events { kv { key: \"a\" create_revision: 2 mod_revision: 1000 version: 2 } }"});
   for (const char* own : {"2", "999"}) {
     CHECK(scene.Ask("range { key: 'a' revision: " + std::string(own) + " }").find("old") != std::string::npos);
   }
@@ -259,7 +264,7 @@ TEST_CASE("etcd: after a jump, only revisions of another history are refused") {
 TEST_CASE("etcd: a watcher of another history is cancelled without waiting for the next write") {
   EtcdScene scene;
   scene.Ask("put { key: 'a' }");
-  EtcdWatchers watchers;
+  EtcdWatchers watchers(scene.index, [] {});
   for (const char* start : {"3", "80", "1000"}) {
     Send(watchers, scene.state, "create_request { key: 'a' start_revision: " + std::string(start) + " }");
   }
@@ -272,7 +277,7 @@ TEST_CASE("etcd: a watcher of another history is cancelled without waiting for t
 
 TEST_CASE("etcd: a progress notice follows all events, and never precedes a watcher's start") {
   EtcdScene scene;
-  EtcdWatchers watchers;
+  EtcdWatchers watchers(scene.index, [] {});
   Send(watchers, scene.state, "create_request { key: 'a' start_revision: 3 progress_notify: true }");
   Send(watchers, scene.state, "progress_request {}");
   watchers.OnProgressInterval();
@@ -290,7 +295,7 @@ TEST_CASE("etcd: a progress notice follows all events, and never precedes a watc
 
 TEST_CASE("etcd: a watcher of few keys passes over all other changes in one step") {
   EtcdScene scene;
-  EtcdWatchers watchers;
+  EtcdWatchers watchers(scene.index, [] {});
   Send(watchers, scene.state, "create_request { key: 'a' range_end: 'b' }");
   for (int i = 0; i < 5000; ++i) scene.Run({PutCall("other" + std::to_string(i), "")});
   scene.Run({PutCall("a1", "")});
@@ -300,9 +305,133 @@ TEST_CASE("etcd: a watcher of few keys passes over all other changes in one step
   CHECK_FALSE(watchers.Step(scene.state, responses));
 }
 
+TEST_CASE("etcd: a write is work only for the watchers of its key, among 25,000") {
+  constexpr int kStreams = 100;
+  constexpr int kWatchersPerStream = 250;
+  EtcdScene scene;
+  std::set<int> woken;
+  std::deque<EtcdWatchers> streams;
+  for (int stream = 0; stream < kStreams; ++stream) {
+    streams.emplace_back(scene.index, [&woken, stream] { woken.insert(stream); });
+    for (int i = 0; i < kWatchersPerStream; ++i) {
+      etcdserverpb::WatchRequest request;
+      const std::string key = "config/" + std::to_string(100'000 + stream * kWatchersPerStream + i);
+      request.mutable_create_request()->set_key(key);
+      if (i % 2 == 1) request.mutable_create_request()->set_range_end(key + "z");
+      EtcdWatchers::Responses created;
+      streams.back().Handle(request, true, scene.state, created);
+    }
+    CHECK(Drain(streams.back(), scene.state).empty());
+    CHECK(streams.back().are_all_indexed());
+  }
+  // The steps of all streams that follow from one put.
+  const auto steps_after = [&](const Bytes& key) {
+    woken.clear();
+    scene.Run({PutCall(key, "")});
+    REQUIRE(scene.index.Dispatch(scene.state));
+    int steps = 0;
+    for (EtcdWatchers& stream : streams) {
+      for (EtcdWatchers::Responses responses; stream.Step(scene.state, responses);) ++steps;
+    }
+    return steps;
+  };
+  for (const char* other : {"a", "config/", "config/112000x", "config/112001z", "heartbeat"}) {
+    CHECK(steps_after(other) == 0);
+    CHECK(woken.empty());
+  }
+  for (const char* watched : {"config/112000", "config/112001", "config/112001x"}) {
+    CHECK(steps_after(watched) == 1);
+    CHECK(woken == std::set{12'000 / kWatchersPerStream});
+  }
+}
+
+TEST_CASE("etcd: watchers of overlapping ranges get exactly their events, however late their streams work") {
+  struct Expected {
+    Bytes begin;
+    Bytes end;
+    std::deque<int64_t> revisions = {};
+  };
+  for (uint64_t seed = 0; seed < 6; ++seed) {
+    const UniformSizes sizes(seed % 3);
+    Random random(seed);
+    const auto draw_key = [&] { return Bytes(1 + random.Below(2), static_cast<char>('a' + random.Below(12))); };
+    EtcdScene scene;
+    EtcdWatchers watchers(scene.index, [] {});
+    std::map<int64_t, Expected> expected;
+    size_t events = 0;
+    const auto step = [&] {
+      EtcdWatchers::Responses responses;
+      const bool has_worked = watchers.Step(scene.state, responses);
+      for (const etcdserverpb::WatchResponse& response : responses) {
+        for (const auto& event : response.events()) {
+          std::deque<int64_t>& revisions = expected.at(response.watch_id()).revisions;
+          REQUIRE((!revisions.empty() && revisions.front() == event.kv().mod_revision()));
+          revisions.pop_front();
+          ++events;
+        }
+      }
+      return has_worked;
+    };
+    for (int64_t id = 1; id <= 300; ++id) {
+      const std::array<Bytes, 4> ends = {"", Bytes(1, '\0'), draw_key(), draw_key()};
+      const Expected created{.begin = draw_key(), .end = ends.at(random.Below(ends.size()))};
+      etcdserverpb::WatchRequest request;
+      request.mutable_create_request()->set_watch_id(id);
+      request.mutable_create_request()->set_key(created.begin);
+      request.mutable_create_request()->set_range_end(created.end);
+      EtcdWatchers::Responses responses;
+      watchers.Handle(request, true, scene.state, responses);
+      if (!responses.at(0).canceled()) expected[id] = created;
+      const int64_t cancelled = id - static_cast<int64_t>(random.Below(60));
+      Send(watchers, scene.state, "cancel_request { watch_id: " + std::to_string(cancelled) + " }");
+      expected.erase(cancelled);
+      const Bytes key = draw_key();
+      scene.Run({PutCall(key, "")});
+      for (auto& [unused, watcher] : expected) {
+        if (EtcdRange{watcher.begin, watcher.end}.Contains(key))
+          watcher.revisions.push_back(scene.state.head().revision);
+      }
+      for (uint64_t steps = random.Below(150); steps > 0; --steps) step();
+    }
+    while (step()) continue;
+    CHECK(events > 1000);
+    for (const auto& [id, watcher] : expected) CHECK(watcher.revisions.empty());
+  }
+}
+
+TEST_CASE("etcd: a waiting watcher outlasts compactions, unless they remove changes that nobody has looked at") {
+  EtcdScene scene;
+  EtcdWatchers watchers(scene.index, [] {});
+  Send(watchers, scene.state, "create_request { key: 'a' }");
+  CHECK(Drain(watchers, scene.state).empty());
+  scene.Run({PutCall("b", ""), PutCall("b", "")});
+  CHECK(scene.index.Dispatch(scene.state));
+  scene.Ask("compact { revision: 3 }");
+  CHECK(Drain(watchers, scene.state).empty());
+  scene.Run({PutCall("a", ""), PutCall("a", "")});
+  scene.Ask("compact { revision: 5 }");
+  CHECK(Drain(watchers, scene.state) ==
+        std::vector<std::string>{"header { revision: 5 } canceled: true compact_revision: 5"});
+}
+
+TEST_CASE("etcd: a waiting watcher repeats nothing when its member's replica begins anew") {
+  EtcdScene scene;
+  EtcdWatchers watchers(scene.index, [] {});
+  Send(watchers, scene.state, "create_request { key: 'a' }");
+  scene.Run({PutCall("a", "1")});
+  const EtcdState earlier = scene.state;
+  scene.Run({PutCall("a", "2")});
+  CHECK(Drain(watchers, scene.state).size() == 1);
+  CHECK(Drain(watchers, EtcdState()).empty());
+  CHECK(Drain(watchers, earlier).empty());
+  CHECK(Drain(watchers, scene.state).empty());
+  scene.Run({PutCall("a", "3")});
+  CHECK(Drain(watchers, scene.state).size() == 1);
+}
+
 TEST_CASE("etcd: a watcher that is behind on large values catches up in several steps") {
   EtcdScene scene;
-  EtcdWatchers watchers;
+  EtcdWatchers watchers(scene.index, [] {});
   Send(watchers, scene.state, "create_request { key: 'a' }");
   for (int i = 0; i < 4; ++i) scene.Run({PutCall("a", Bytes(size_t{1} << 20, 'v'))});
   CHECK(Drain(watchers, scene.state).size() == 4);
@@ -343,11 +472,10 @@ TEST_CASE("etcd: a request that would look at too many keys is refused, and chan
 }
 
 TEST_CASE("etcd: a large revision comes whole, or in fragments on request") {
-  EtcdScene scene;
-  for (const char* key : {"a", "b", "c"}) scene.Run({PutCall(key, Bytes(size_t{1} << 20, 'v'))});
   for (const bool fragment : {false, true}) {
-    EtcdScene deleted = scene;
-    EtcdWatchers watchers;
+    EtcdScene deleted;
+    for (const char* key : {"a", "b", "c"}) deleted.Run({PutCall(key, Bytes(size_t{1} << 20, 'v'))});
+    EtcdWatchers watchers(deleted.index, [] {});
     Send(watchers, deleted.state,
          std::string("create_request { key: 'a' range_end: 'z' prev_kv: true fragment: ") +
              (fragment ? "true }" : "false }"));

@@ -4,6 +4,7 @@
 
 #include "pd/etcd/etcd_keys.h"
 #include "pd/etcd/etcd_limits.h"
+#include "runtime/base/assert.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/fiber/long_work.h"
 
@@ -107,9 +108,28 @@ void EtcdWatchers::Create(const etcdserverpb::WatchCreateRequest& request, bool 
 
 void EtcdWatchers::Remove(Watchers::iterator watcher) {
   cost_ -= CostOfWatcher(watcher->second.request);
+  if (watcher->second.ticket != 0) index_.Remove(watcher->second.range(), watcher->second.ticket);
   cursors_.erase({watcher->second.next, watcher->first});
   owed_progress_.erase(watcher->first);
   watchers_.erase(watcher);
+}
+
+void EtcdWatchers::Clear() {
+  while (!watchers_.empty()) Remove(watchers_.begin());
+}
+
+void EtcdWatchers::MoveToIndex(Watchers::iterator watcher) {
+  cursors_.erase({watcher->second.next, watcher->first});
+  watcher->second.ticket = index_.Add(watcher->second.range(), *this, watcher->first);
+}
+
+void EtcdWatchers::Resume(int64_t id, int64_t revision) {
+  Watcher& watcher = watchers_.at(id);
+  ORRERY_ASSERT(watcher.ticket != 0 && watcher.next <= revision);
+  watcher.ticket = 0;
+  watcher.next = revision;
+  cursors_.emplace(revision, id);
+  on_work_();
 }
 
 void EtcdWatchers::OnProgressInterval() {
@@ -119,6 +139,7 @@ void EtcdWatchers::OnProgressInterval() {
 }
 
 bool EtcdWatchers::Step(const EtcdState& state, Responses& out, int64_t floor) {
+  if (!index_.Dispatch(state)) return true;
   const auto cancel = [&](Watchers::iterator watcher, int64_t compact_revision) {
     etcdserverpb::WatchResponse& response = AddWatchResponse(watcher->first, state, out);
     response.set_canceled(true);
@@ -126,28 +147,30 @@ bool EtcdWatchers::Step(const EtcdState& state, Responses& out, int64_t floor) {
     Remove(watcher);
     return true;
   };
-  const auto ahead = cursors_.upper_bound({state.head().revision + 1, INT64_MAX});
+  const int64_t caught_up = state.head().revision + 1;
+  const auto ahead = cursors_.upper_bound({caught_up, INT64_MAX});
   if (ahead != cursors_.end() && ahead->first < floor) return cancel(watchers_.find(ahead->second), floor);
-  if (cursors_.empty() || cursors_.begin()->first > state.head().revision) return ReportProgress(state, out);
+  if (cursors_.empty() || cursors_.begin()->first > caught_up) return ReportProgress(state, out);
   const auto watcher = watchers_.find(cursors_.begin()->second);
   const int64_t next = std::max<int64_t>(watcher->second.next, 0);
   const int64_t after_jump = state.RevisionAfterJump(next - 1);
   if (next < state.head().compacted || after_jump != 0) {
     return cancel(watcher, std::max(state.head().compacted, after_jump));
   }
-  Advance(watcher, state, out);
+  if (next < caught_up) Advance(watcher, state, out);
+  if (watcher->second.next == caught_up) MoveToIndex(watcher);
   return true;
 }
 
 void EtcdWatchers::Advance(Watchers::iterator watcher, const EtcdState& state, Responses& out) {
-  auto& [request, next, was_quiet] = watcher->second;
+  auto& [request, next, was_quiet, ticket] = watcher->second;
   const int64_t id = watcher->first;
   const EtcdHistory::Log& log = state.history().log();
   etcdserverpb::WatchResponse* response = nullptr;
   size_t looked_at = 0;
   size_t bytes = 0;
   size_t fragment_bytes = 0;
-  auto entry = log.lower_bound({.revision = SkipOtherChanges({request.key(), request.range_end()}, next, state)});
+  auto entry = log.lower_bound({.revision = SkipOtherChanges(watcher->second.range(), next, state)});
   for (; entry != log.end(); ++entry, ++looked_at) {
     const bool begins_revision = entry->first.number == 0;
     if (begins_revision && (kWatchStepVersions.ReachedBy(looked_at) || bytes >= kWatchStepBytes)) break;
@@ -170,14 +193,14 @@ void EtcdWatchers::Advance(Watchers::iterator watcher, const EtcdState& state, R
   cursors_.emplace(next, id);
 }
 
-/// Requires: no watcher is behind. One that starts in the future gets no notice, or it would resume before its start.
+/// Requires: all watchers are in the index, or start in the future. One that starts in the future gets no notice, or it
+/// would resume before its start.
 bool EtcdWatchers::ReportProgress(const EtcdState& state, Responses& out) {
-  const int64_t caught_up = state.head().revision + 1;
   const size_t before = out.size();
   for (const int64_t id : std::exchange(owed_progress_, {})) {
-    if (watchers_.at(id).next == caught_up) AddWatchResponse(id, state, out);
+    if (watchers_.at(id).ticket != 0) AddWatchResponse(id, state, out);
   }
-  if (all_are_owed_progress_ && (cursors_.empty() || cursors_.rbegin()->first == caught_up)) {
+  if (all_are_owed_progress_ && cursors_.empty()) {
     all_are_owed_progress_ = false;
     AddWatchResponse(kNoWatcher, state, out);
   }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
 #include <utility>
@@ -7,19 +8,30 @@
 
 #include "api/proto/etcdserverpb.pb.h"
 #include "pd/etcd/etcd_state.h"
+#include "pd/etcd/etcd_watch_index.h"
 
 namespace orrery {
 
 /// The watchers of one stream. Each is a cursor into the history, so nothing queues for a slow client, and the state
 /// may be replaced between calls, as by a snapshot. Responses get the revision in their headers, and are to be sent in
-/// the order in which they were made. Nothing suspends.
-class EtcdWatchers {
+/// the order in which they were made. Watchers that have caught up wait in the member's index. Nothing suspends.
+class EtcdWatchers final : private EtcdWatchIndex::Owner {
  public:
   using Responses = std::vector<etcdserverpb::WatchResponse>;
+
+  /// `index` outlives the watchers. It calls `on_work` when Step has something to do again.
+  EtcdWatchers(EtcdWatchIndex& index, std::function<void()> on_work) : index_(index), on_work_(std::move(on_work)) {}
+  ~EtcdWatchers() override { Clear(); }
+  EtcdWatchers(const EtcdWatchers&) = delete;
+  EtcdWatchers& operator=(const EtcdWatchers&) = delete;
 
   /// Bytes that the watchers take, roughly.
   size_t cost() const { return cost_; }
   bool empty() const { return watchers_.empty(); }
+  /// Whether all wait in the index. If not, any new revision may give Step something to do.
+  bool are_all_indexed() const { return cursors_.empty(); }
+  /// Removes all watchers, without responses.
+  void Clear();
 
   /// Without `has_room`, a creation is answered by a cancellation.
   void Handle(const etcdserverpb::WatchRequest& request, bool has_room, const EtcdState& state, Responses& out);
@@ -32,18 +44,25 @@ class EtcdWatchers {
  private:
   struct Watcher {
     etcdserverpb::WatchCreateRequest request;
-    int64_t next = 0;  ///< The first revision that it has not seen.
+    int64_t next = 0;  ///< The first revision that it has not seen. Does not move while it is in the index.
     bool was_quiet = true;
+    uint64_t ticket = 0;  ///< Of the index; 0 while it is in `cursors_` instead.
+
+    EtcdRange range() const { return {request.key(), request.range_end()}; }
   };
   using Watchers = std::map<int64_t, Watcher>;
 
   void Create(const etcdserverpb::WatchCreateRequest& request, bool has_room, const EtcdState& state, Responses& out);
   void Remove(Watchers::iterator watcher);
+  void MoveToIndex(Watchers::iterator watcher);
+  void Resume(int64_t id, int64_t revision) override;
   void Advance(Watchers::iterator watcher, const EtcdState& state, Responses& out);
   bool ReportProgress(const EtcdState& state, Responses& out);
 
+  EtcdWatchIndex& index_;
+  std::function<void()> on_work_;
   Watchers watchers_;                              ///< By id.
-  std::set<std::pair<int64_t, int64_t>> cursors_;  ///< `next` and id of each.
+  std::set<std::pair<int64_t, int64_t>> cursors_;  ///< `next` and id of each that is not in the index.
   std::set<int64_t> owed_progress_;
   bool all_are_owed_progress_ = false;
   int64_t next_id_ = 0;

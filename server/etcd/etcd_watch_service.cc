@@ -37,7 +37,10 @@ Status EtcdStopped() {
 class EtcdWatchService::Stream final : public GrpcHandler {
  public:
   explicit Stream(EtcdWatchService& service)
-      : service_(service), member_(service.member_), runtime_(member_.parts().runtime) {}
+      : service_(service),
+        member_(service.member_),
+        runtime_(member_.parts().runtime),
+        watchers_(service.index_, [this] { wake_.NotifyAll(); }) {}
 
   void OnMessage(GrpcServerCall& call, ByteView message) override {
     if (waiting_bytes_ > kEtcdWatcherBytesMax) return FinishEtcdCall(call, EtcdTooManyRequests());
@@ -51,7 +54,7 @@ class EtcdWatchService::Stream final : public GrpcHandler {
     // The call keeps its handler alive.
     const auto serve = [this, number, held = call.shared_from_this()] {
       const Registration registration(*this, *held, number);
-      const Status status = Serve(*held);
+      const Status status = Serve(*held, number);
       status.ok() ? held->Finish() : FinishEtcdCall(*held, status);
     };
     if (!service_.streams_.TrySpawn({"etcd watch", number}, serve)) FinishEtcdCall(call, EtcdTooManyRequests());
@@ -80,14 +83,16 @@ class EtcdWatchService::Stream final : public GrpcHandler {
     Registration(Stream& stream, GrpcServerCall& call, uint64_t number)
         : stream_(stream), call_(call), number_(number) {
       EtcdWatchService& service = stream.service_;
-      service.waking_[number] = &stream.wake_;
+      ++service.served_;
       if (service.follower_.running()) return;
       service.follower_ =
           stream.runtime_.domain.Spawn({"etcd follower", number}, [&service] { service.FollowReplica(); });
     }
     ~Registration() {
       stream_.service_.waking_.erase(number_);
+      --stream_.service_.served_;
       stream_.service_.watcher_bytes_ -= stream_.watchers_.cost();
+      stream_.watchers_.Clear();
       FinishEtcdCall(call_, EtcdStopped());
     }
     Registration(const Registration&) = delete;
@@ -104,7 +109,7 @@ class EtcdWatchService::Stream final : public GrpcHandler {
   }
 
   /// Suspends.
-  Status Serve(GrpcServerCall& call) {
+  Status Serve(GrpcServerCall& call, uint64_t number) {
     // Legal: clients cannot choose the interval.
     const Duration interval =
         runtime_.probes.Buggify("server.etcd.frequent_progress", 0.5) ? Duration() : kEtcdProgressInterval;
@@ -125,8 +130,10 @@ class EtcdWatchService::Stream final : public GrpcHandler {
         AwaitClient(call);
       } else if (!IsOver(call)) {
         const Deadline look_again = Deadline::After(now, kEtcdLookAgain);
+        if (!waiting_.empty() || !watchers_.are_all_indexed()) service_.waking_[number] = &wake_;
         bool was_woken = false;
         (void)wake_.AwaitUntil(look_again, [&was_woken] { return std::exchange(was_woken, true); });
+        service_.waking_.erase(number);
       }
     }
     return Status::Ok();
@@ -151,6 +158,7 @@ class EtcdWatchService::Stream final : public GrpcHandler {
   /// False: there was nothing to do. Does not suspend.
   Result<bool> Step(const PdMachine& machine, EtcdWatchers::Responses& responses) {
     const EtcdState& state = machine.etcd();
+    ORRERY_PROBE(runtime_.probes, "server.etcd.watch_step");
     const size_t cost_before = watchers_.cost();
     ORRERY_ASSIGN_OR_RETURN(const bool has_handled, HandleRequest(state, responses));
     const bool has_worked =
@@ -214,7 +222,9 @@ class EtcdWatchService::Stream final : public GrpcHandler {
 };
 
 EtcdWatchService::EtcdWatchService(EtcdMember& member)
-    : member_(member), streams_(member.parts().runtime.domain, "etcd watches", kEtcdStreamsMax) {}
+    : member_(member),
+      index_(member.parts().runtime.random.Split("etcd watchers")),
+      streams_(member.parts().runtime.domain, "etcd watches", kEtcdStreamsMax) {}
 
 void EtcdWatchService::AddMethods(GrpcMethods& methods) {
   methods.Add("/etcdserverpb.Watch/Watch", [this] { return std::make_unique<Stream>(*this); });
@@ -227,10 +237,15 @@ void EtcdWatchService::Stop() {
 
 void EtcdWatchService::FollowReplica() {
   int64_t announced = 0;
-  while (!waking_.empty()) {
+  while (served_ > 0) {
     Peer* peer = member_.peer();
     if (peer == nullptr) return;  // The streams find that out too.
-    const int64_t revision = member_.machine()->etcd().head().revision;
+    const EtcdState& state = member_.machine()->etcd();
+    if (!index_.Dispatch(state)) {
+      YieldAfterWork();
+      continue;
+    }
+    const int64_t revision = state.head().revision;
     if (std::exchange(announced, revision) != revision) {
       for (const auto& [number, wake] : waking_) wake->NotifyAll();
     }

@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "pd/etcd/etcd_watch_index.h"
 #include "runtime/fiber/mutex.h"
 #include "runtime/fiber/task.h"
 #include "runtime/fiber/task_group.h"
@@ -27,8 +28,11 @@ class EtcdWatchService {
   void FollowReplica();
 
   EtcdMember& member_;
-  std::map<uint64_t, Condition*> waking_;  ///< Of the streams that are served, by number.
-  size_t watcher_bytes_ = 0;               ///< Of all of them.
+  EtcdWatchIndex index_;
+  /// By number, the streams that wait for a later revision, whichever keys it changes. The index wakes the others.
+  std::map<uint64_t, Condition*> waking_;
+  size_t served_ = 0;         ///< Streams.
+  size_t watcher_bytes_ = 0;  ///< Of all streams.
   uint64_t begun_ = 0;
   bool is_stopped_ = false;
   /// Held while a stream makes and encodes responses. Else one change would have all streams do that in one turn of the
