@@ -4,8 +4,10 @@
 #include "api/proto/feedpb.pb.h"
 #include "client/keyspace_client.h"
 #include "client/pd_client.h"
+#include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
+#include "runtime/fiber/scheduler.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
 #include "server/feed/watch_events.h"
@@ -16,6 +18,7 @@ namespace orrery {
 namespace {
 
 constexpr size_t kWatchesMax = 64;
+constexpr char kTooManyWatches[] = "the store serves 64 feeds already";
 constexpr size_t kWatchBufferBytes = size_t{4} << 20;
 constexpr size_t kWatchPageBytes = size_t{256} << 10;
 /// Below the 4 MiB that gRPC's clients accept by default, unless one value is larger.
@@ -23,6 +26,9 @@ constexpr size_t kWatchMessageBytes = size_t{512} << 10;
 /// After so long without progress the client is told why.
 constexpr Duration kWatchPatience = seconds(30);
 constexpr Duration kCursorInterval = seconds(1);
+/// A feed whose client has not taken a message for so long gives way to others.
+constexpr Duration kWatchStalledAfter = seconds(2);
+constexpr Duration kWatchRoomPause = milliseconds(20);
 
 GrpcCode GrpcCodeOfFeed(const Status& status) {
   if (IsAccessDenied(status)) return GrpcCode::kPermissionDenied;
@@ -46,10 +52,8 @@ class HeldBatch {
   HeldBatch(const HeldBatch&) = delete;
   HeldBatch& operator=(const HeldBatch&) = delete;
 
-  /// kBusy names the limit. Call it once.
-  Status Hold(const FeedBatch& batch) {
-    size_t bytes = 0;
-    for (const FeedEvent& event : batch.events) bytes += sizeof(event) + event.row_key.size() + event.value.size();
+  /// kBusy names the limit. Requires: it holds nothing yet.
+  Status Hold(size_t bytes) {
     if (bytes > MemoryAccount::kTinyBytes && total_ > 0 && total_ + bytes > memory_.share() / 2) {
       return {StatusCode::kBusy, "this store's feeds would hold more than an eighth of limits.memory_bytes"};
     }
@@ -74,7 +78,24 @@ class WatchService::Handler final : public FiberStream<watchpb::WatchRequest> {
     return admitted_ ? std::optional(CheckKeys(rights, *admitted_)) : std::nullopt;
   }
 
+  bool IsStalled() const {
+    return sending_since_ && parts_.runtime.clock.Now() - *sending_since_ >= kWatchStalledAfter;
+  }
+  size_t batch_bytes() const { return batch_bytes_; }
+  /// Its fiber frees the batch and ends the call. Requires: IsStalled().
+  void GiveWay() {
+    has_given_way_ = true;
+    StopWaiting();
+  }
+
  private:
+  /// One of the store's places for feeds, until it is destroyed or the feed gives way.
+  struct Place {
+    WatchService& service;
+    uint64_t number;
+    ~Place() { service.feeds_.erase(number); }
+  };
+
   void Serve(GrpcServerCall& call, watchpb::WatchRequest& request) override {
     if (parts_.pd == nullptr)
       return call.Finish(GrpcCode::kFailedPrecondition, "a change feed needs a placement driver");
@@ -118,6 +139,10 @@ class WatchService::Handler final : public FiberStream<watchpb::WatchRequest> {
   Status Follow(GrpcServerCall& call, const watchpb::WatchRequest& request) {
     ORRERY_ASSIGN_OR_RETURN(const FeedOptions options, ReadOptions(request));
     ORRERY_RETURN_IF_ERROR(Admit(call, options.scope));
+    if (service_.feeds_.size() >= kWatchesMax && !service_.EndStalledFeed(0))
+      return {StatusCode::kBusy, kTooManyWatches};
+    const Place place{.service = service_, .number = ++service_.begun_};
+    service_.feeds_[place.number] = this;
     if (service_.regions_ == nullptr) {
       service_.regions_ = std::make_unique<RegionCaller>(
           parts_.runtime, parts_.rpc, ClientOptions{.stores = {parts_.store, parts_.pd->believed_leader()}});
@@ -132,9 +157,22 @@ class WatchService::Handler final : public FiberStream<watchpb::WatchRequest> {
     }
   }
 
+  /// Waits while the batches of other feeds take the room. kBusy. Suspends.
+  Status AwaitRoom(const GrpcServerCall& call, HeldBatch& held) {
+    for (const Deadline deadline = Soon();; parts_.runtime.scheduler.SleepFor(kWatchRoomPause)) {
+      ORRERY_RETURN_IF_ERROR(CheckPresent(call));
+      Status room = held.Hold(batch_bytes_);
+      if (room.ok() || service_.held_bytes_ == 0 || deadline.PassedAt(parts_.runtime.clock.Now())) return room;
+      service_.EndStalledFeed(MemoryAccount::kTinyBytes);
+    }
+  }
+
   Status Deliver(GrpcServerCall& call, const FeedScope& scope, FeedBatch& batch, const Moment& cursor) {
     HeldBatch held(parts_.runtime.process.memory(), service_.held_bytes_);
-    ORRERY_RETURN_IF_ERROR(held.Hold(batch));
+    batch_bytes_ = 0;
+    for (const FeedEvent& event : batch.events)
+      batch_bytes_ += sizeof(event) + event.row_key.size() + event.value.size();
+    ORRERY_RETURN_IF_ERROR(AwaitRoom(call, held));
     watchpb::WatchResponse response;
     size_t bytes = 0;
     for (FeedEvent& event : batch.events) {
@@ -153,24 +191,45 @@ class WatchService::Handler final : public FiberStream<watchpb::WatchRequest> {
   /// Suspends until the client has made room.
   Status Send(GrpcServerCall& call, const watchpb::WatchResponse& response) {
     ORRERY_RETURN_IF_ERROR(CheckPresent(call));
+    sending_since_ = parts_.runtime.clock.Now();
     SendAndWait(call, response);
-    return Status::Ok();
+    sending_since_.reset();
+    if (!has_given_way_) return Status::Ok();
+    return {StatusCode::kBusy,
+            "the client had stopped reading, and other feeds needed the room; resume from the last cursor"};
   }
 
   WatchService& service_;
   const Parts& parts_;
   std::optional<feedpb::ChangesRequest> admitted_;  ///< Names the keys that it follows.
+  size_t batch_bytes_ = 0;                          ///< Of the latest one.
+  std::optional<Instant> sending_since_;            ///< While a message waits for the client.
+  bool has_given_way_ = false;
 };
 
 WatchService::WatchService(const Parts& parts)
     : parts_(parts),
-      calls_{.group = TaskGroup(parts.runtime.domain, "watches", kWatchesMax),
-             .refusal = "the store serves 64 feeds already"} {}
+      // Newcomers need a fiber before they have a place.
+      calls_{.group = TaskGroup(parts.runtime.domain, "watches", 2 * kWatchesMax), .refusal = kTooManyWatches} {}
 
 WatchService::~WatchService() = default;
 
 void WatchService::AddMethods(GrpcMethods& methods) {
   methods.Add("/watchpb.Feed/Watch", [this] { return std::make_unique<Handler>(*this); });
+}
+
+bool WatchService::EndStalledFeed(size_t bytes_min) {
+  auto chosen = feeds_.end();
+  for (auto feed = feeds_.begin(); feed != feeds_.end(); ++feed) {
+    if (!feed->second->IsStalled() || feed->second->batch_bytes() < bytes_min) continue;
+    chosen = feed;
+    bytes_min = feed->second->batch_bytes() + 1;
+  }
+  if (chosen == feeds_.end()) return false;
+  ORRERY_PROBE(parts_.runtime.probes, "server.feed.stalled_client_ended");
+  chosen->second->GiveWay();
+  feeds_.erase(chosen);
+  return true;
 }
 
 void WatchService::Stop() {

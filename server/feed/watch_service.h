@@ -1,7 +1,7 @@
 #pragma once
 
+#include <map>
 #include <memory>
-#include <vector>
 
 #include "api/protocol/grpc/grpc_methods.h"
 #include "runtime/base/ids.h"
@@ -41,10 +41,16 @@ class WatchService {
  private:
   class Handler;
 
+  /// Of the feeds that hold at least `bytes_min` and whose clients have stopped reading, ends the one that holds most.
+  /// False if there is none. Does not suspend.
+  bool EndStalledFeed(size_t bytes_min);
+
   Parts parts_;
   std::unique_ptr<RegionCaller> regions_;  ///< Null until the first call.
   bool is_stopped_ = false;
   size_t held_bytes_ = 0;  ///< Changes that all feeds together have fetched and their clients have not taken.
+  std::map<uint64_t, Handler*> feeds_;  ///< Those that are served, by number.
+  uint64_t begun_ = 0;
   CallFibers calls_;
 };
 

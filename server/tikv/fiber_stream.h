@@ -32,10 +32,7 @@ class FiberStream : public GrpcHandler {
   void OnHalfClose(GrpcServerCall& call) final {
     if (!is_asked_) call.Finish(GrpcCode::kInvalidArgument, "no request was received");
   }
-  void OnSent(GrpcServerCall& /*call*/) final {
-    is_sending_ = false;
-    sent_.NotifyAll();
-  }
+  void OnSent(GrpcServerCall& /*call*/) final { StopWaiting(); }
   void OnGone() final { sent_.NotifyAll(); }
 
  protected:
@@ -48,6 +45,11 @@ class FiberStream : public GrpcHandler {
     is_sending_ = true;
     call.AskWhenSent();
     sent_.Await([&] { return !is_sending_ || call.gone(); });
+  }
+  /// Makes SendAndWait return. Does not suspend.
+  void StopWaiting() {
+    is_sending_ = false;
+    sent_.NotifyAll();
   }
 
  private:
