@@ -3,11 +3,15 @@
 #include <doctest/doctest.h>
 #include <fmt/core.h>
 
+#include "api/proto/feedpb.pb.h"
 #include "client/feed/change_feed.h"
 #include "client/feed/version_hold.h"
+#include "client/manual_transaction.h"
 #include "faults/cluster/client_host.h"
+#include "faults/cluster/sim_cluster.h"
 #include "faults/inject/message_filters.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/rpc/rpc_frame.h"
 #include "tests/cluster/cluster_fixture.h"
 
 namespace orrery {
@@ -45,6 +49,15 @@ struct FeedScene {
       REQUIRE(host.admin().Split(TxnRow(key), RegionId(host.pd().GetIds(1, Soon(host)).value()), Soon(host)).ok());
     });
   }
+  void MergeAway(const Bytes& key) {
+    Do([&](ClientHost& host) {
+      const RegionId source = host.transactions().regions().Locate(PlaceOf(key), Soon(host)).value()->region.id;
+      while (host.pd().ChangeRegion({.kind = RegionWish::Kind::kMerge, .region = source}, Soon(host)).code() !=
+             StatusCode::kNotFound) {
+        host.runtime().scheduler.SleepFor(seconds(1));
+      }
+    });
+  }
   void Erase(const Bytes& begin, const Bytes& end) {
     Do([&](ClientHost& host) {
       kvrpcpb::DeleteRangeRequest request;
@@ -68,10 +81,11 @@ struct FeedScene {
     });
     return batches;
   }
-  /// "a=1 -b reset:c..d".
-  std::string Text(const FeedOptions& options) {
+  std::string Text(const FeedOptions& options) { return TextOf(Read(options)); }
+  /// "a=1 b= reset:c".
+  static std::string TextOf(const std::vector<FeedBatch>& batches) {
     std::string text;
-    for (const FeedBatch& batch : Read(options)) {
+    for (const FeedBatch& batch : batches) {
       for (const FeedEvent& event : batch.events) {
         const auto name = [](const Bytes& row) { return Printable(UserKeyAt(row, Keyspace()).value_or("")); };
         const bool is_reset = event.kind == FeedEvent::Kind::kReset;
@@ -80,6 +94,24 @@ struct FeedScene {
       }
     }
     return text;
+  }
+  /// What one feed, which lives as long as the scene, delivers until it has reached the present.
+  std::string CatchUp() {
+    const Timestamp now = Now();
+    std::vector<FeedBatch> batches;
+    Do([&](ClientHost& host) {
+      if (!running) running.emplace(host.transactions().regions(), host.rpc(), host.pd(), FeedOptions{.from = now});
+      while (batches.empty() || batches.back().checkpoint < now) batches.push_back(running->Next(Soon(host)).value());
+    });
+    return TextOf(batches);
+  }
+  /// Until that feed asks about no region any more.
+  void AwaitQuiet() {
+    for (int round = 0; round < 5; ++round) CHECK(CatchUp().empty());
+    const uint64_t confirmed = cluster.ProbeCount("server.feed.confirmed_quietly");
+    CHECK(CatchUp().empty());
+    REQUIRE(cluster.ProbeCount("server.feed.confirmed_quietly") == confirmed);
+    REQUIRE(cluster.ProbeCount("client.feed.quiet") > 0);
   }
   uint64_t IndexBytes() {
     uint64_t bytes = 0;
@@ -92,6 +124,7 @@ struct FeedScene {
   }
 
   Cluster cluster;
+  std::optional<ChangeFeed> running;
 };
 
 TEST_CASE("Feed: followed regions sleep, need no scans, and cost nothing once the feed has gone") {
@@ -116,7 +149,7 @@ TEST_CASE("Feed: followed regions sleep, need no scans, and cost nothing once th
   const uint64_t confirmed = scene.cluster.ProbeCount("server.feed.confirmed_quietly");
   CHECK(follow_for(20'000).size() >= 10);
   CHECK(scene.cluster.ProbeCount("region.sleep.woken_by_request") == woken);
-  CHECK(scene.cluster.ProbeCount("server.feed.confirmed_quietly") - confirmed <= 20 * 13);  // A round in 2 s.
+  CHECK(scene.cluster.ProbeCount("server.feed.confirmed_quietly") - confirmed <= 20 * 3);  // Only its first rounds.
   CHECK(scene.cluster.ProbeCount("server.feed.scanned") == 0);
   scene.Put({"k06"}, "2");
   CHECK(scene.IndexBytes() > 0);
@@ -137,6 +170,7 @@ TEST_CASE("Feed: an idle leader that has a successor resolves nothing") {
   });
   const Timestamp from = scene.Put({"a"}, "1");
   CHECK(scene.Text({.from = from}).empty());
+  scene.AwaitQuiet();
   RegionId region;
   NodeId leader;
   scene.Do([&](ClientHost& host) {
@@ -161,7 +195,106 @@ TEST_CASE("Feed: an idle leader that has a successor resolves nothing") {
   };
   REQUIRE(scene.cluster.RunOnClients({nullptr, write}));
   if (is_stalled) REQUIRE(scene.cluster.ProbeCount("region.store.committer_full") > 0);
+  CHECK(scene.CatchUp() == "a=2");
   CHECK(scene.Text({.from = from}) == "a=2");
+}
+
+TEST_CASE("Feed: a quiet range misses nothing") {
+  FeedScene scene;
+  scene.Split("m");
+  scene.Put({"a", "x"}, "1");
+  scene.AwaitQuiet();
+  std::string expected = "a=2 x=2";
+  SUBCASE("when it is written") {}
+  SUBCASE("after a split") {
+    scene.Split("c");
+  }
+  SUBCASE("after a merge") {
+    scene.MergeAway("a");
+  }
+  SUBCASE("after it was erased") {
+    scene.Erase("a", "b");
+    expected = "reset:a " + expected;
+  }
+  SUBCASE("after its stores have started again") {
+    for (uint64_t store = 1; store <= 3; ++store) scene.cluster.Crash(StoreId(store));
+    for (uint64_t store = 1; store <= 3; ++store) scene.cluster.Boot(StoreId(store));
+  }
+  SUBCASE("while a store is down") {
+    scene.cluster.Crash(StoreId(2));
+  }
+  SUBCASE("after its feed has paused for so long that its index was freed") {
+    scene.cluster.world().RunFor(seconds(40));
+  }
+  scene.Put({"a", "x"}, "2");
+  CHECK(scene.CatchUp() == expected);
+}
+
+TEST_CASE("Feed: a range is not quiet while it has a lock or a commit after the answer") {
+  FeedScene scene;
+  const auto is_quiet_at = [&](Timestamp to) {
+    feedpb::ChangesResponse response;
+    scene.Do([&](ClientHost& host) {
+      RegionCaller& regions = host.transactions().regions();
+      const auto ask = [&](const RegionCaller::Route& route) {
+        feedpb::ChangesRequest request;
+        request.set_to(to.value());
+        feedpb::Question& question = *request.add_questions();
+        question.set_region(route->region.id.value());
+        question.set_begin(TxnRow("a"));
+        question.set_end(TxnRow("b"));
+        question.set_from(to.Previous().value());
+        return regions.Ask(route, StoreMethod::kChanges, request, response, FeedScene::Soon(host));
+      };
+      // The first answer after a write is never quiet.
+      for (int i = 0; i < 2; ++i) REQUIRE(regions.AtPlace(PlaceOf("a"), FeedScene::Soon(host), ask).ok());
+    });
+    REQUIRE(response.answers_size() == 1);
+    REQUIRE(response.answers(0).resolved() == to.value());
+    return response.answers(0).quiet_region() != 0;
+  };
+  const Timestamp before = scene.Now();
+  CHECK(is_quiet_at(before));
+  const Timestamp start = scene.Now();
+  const auto writer = [start](ClientHost& host) {
+    return ManualTransaction{
+        .regions = host.transactions().regions(), .keyspace = {}, .start = start, .primary = "a", .ttl_ms = 60'000};
+  };
+  scene.Do([&](ClientHost& host) { REQUIRE(writer(host).Prewrite("a", "1", FeedScene::Soon(host)).ok()); });
+  CHECK(!is_quiet_at(before));
+  const Timestamp commit = scene.Now();
+  scene.Do([&](ClientHost& host) { REQUIRE(writer(host).Commit("a", commit, FeedScene::Soon(host)).ok()); });
+  CHECK(!is_quiet_at(before));
+  CHECK(is_quiet_at(scene.Now()));
+}
+
+/// Makes a store answer as release 0.3.0, which does not know the field.
+bool HideSince(Channel channel, Bytes& message) {
+  if (channel != Channel::kRpc) return true;
+  Result<RpcRequestFrame> frame = DecodeRpcRequest(message);
+  if (!frame.ok() || frame->method != RpcMethod(StoreMethod::kChanges)) return true;
+  feedpb::ChangesRequest request;
+  REQUIRE(request.ParseFromString(Bytes(frame->payload)));
+  request.clear_since();
+  const Bytes payload = request.SerializeAsString();
+  frame->payload = payload;
+  message = EncodeRpcRequest(*frame);
+  return true;
+}
+
+TEST_CASE("Feed: it goes on asking about all regions while a store lists no changed ones") {
+  FeedScene scene;
+  scene.Split("m");
+  scene.AwaitQuiet();
+  scene.cluster.world().Filter({faults::SimCluster::ClientNode(0)}, {NodeIdOf(StoreId(3))}, HideSince);
+  for (const char* value : {"1", "2", "3"}) {
+    scene.Put({"a", "x"}, value);
+    CHECK(scene.CatchUp() == fmt::format("a={0} x={0}", value));
+    CHECK(scene.CatchUp().empty());
+  }
+  const uint64_t confirmed = scene.cluster.ProbeCount("server.feed.confirmed_quietly");
+  for (int round = 0; round < 5; ++round) CHECK(scene.CatchUp().empty());
+  CHECK(scene.cluster.ProbeCount("server.feed.confirmed_quietly") - confirmed >= 2 * 5);
 }
 
 TEST_CASE("Feed: a write ends the idle wait") {
@@ -200,14 +333,7 @@ TEST_CASE("Feed: an erased range is reset, also after splits, merges and restart
   for (uint64_t store = 1; store <= 3; ++store) scene.cluster.Crash(StoreId(store));
   for (uint64_t store = 1; store <= 3; ++store) scene.cluster.Boot(StoreId(store));
   CHECK(scene.Text({.from = from}) == "reset:b reset:d a=2 d=3");
-  scene.Do([](ClientHost& host) {
-    const RegionId source =
-        host.transactions().regions().Locate(PlaceOf("a"), FeedScene::Soon(host)).value()->region.id;
-    while (host.pd().ChangeRegion({.kind = RegionWish::Kind::kMerge, .region = source}, FeedScene::Soon(host)).code() !=
-           StatusCode::kNotFound) {
-      host.runtime().scheduler.SleepFor(seconds(1));
-    }
-  });
+  scene.MergeAway("a");
   CHECK(scene.Text({.scope = {.prefix = "c"}, .from = from}) == "reset:c");
 }
 

@@ -21,6 +21,9 @@ constexpr std::array kFeedWriterMix = {OperationKind::kPut, OperationKind::kPut,
                                        OperationKind::kPut, OperationKind::kPut,   OperationKind::kAdd,
                                        OperationKind::kAdd, OperationKind::kDelete};
 constexpr double kEraseShare = 0.25;
+/// A feed needs some rounds before it stops asking about quiet ranges.
+constexpr double kLongFeedShare = 0.4;
+constexpr uint64_t kLongFeedFactor = 5;
 constexpr double kLingerShare = 0.02;
 /// Long enough for a store to push the transaction, and short enough for it to commit.
 constexpr Duration kLinger = milliseconds(1400);
@@ -37,8 +40,11 @@ Operation FeedWorkload::Draw(uint32_t client, Random random) const {
 
 Status FeedWorkload::Perform(Step& step) {
   const OperationKind kind = step.operation.kind;
-  if (kind == OperationKind::kReadAll)
-    return step.client.index == 0 ? Consume(step, 1 + step.draw.Below(12)) : step.client.Skip("only client 0 consumes");
+  if (kind == OperationKind::kReadAll) {
+    if (step.client.index != 0) return step.client.Skip("only client 0 consumes");
+    const bool is_long = step.draw.Split("long").Chance(kLongFeedShare);
+    return Consume(step, (1 + step.draw.Below(12)) * (is_long ? kLongFeedFactor : 1));
+  }
   if (kind == OperationKind::kBackUp)
     return step.client.index == 1 ? Follow(step) : step.client.Skip("only client 1 follows");
   if (kind == OperationKind::kDelete && step.draw.Chance(kEraseShare)) return EraseGeneration(step);
