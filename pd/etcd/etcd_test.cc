@@ -354,7 +354,10 @@ TEST_CASE("etcd: watchers of overlapping ranges get exactly their events, howeve
   for (uint64_t seed = 0; seed < 6; ++seed) {
     const UniformSizes sizes(seed % 3);
     Random random(seed);
-    const auto draw_key = [&] { return Bytes(1 + random.Below(2), static_cast<char>('a' + random.Below(12))); };
+    const auto draw_key = [&] {
+      const uint64_t size = 1 + random.Below(2);
+      return Bytes(size, static_cast<char>('a' + random.Below(12)));
+    };
     EtcdScene scene;
     EtcdWatchers watchers(scene.index, [] {});
     std::map<int64_t, Expected> expected;
