@@ -30,7 +30,7 @@ orrery_library(orrery_redis
     commands/collections/sorted_set_commands.cc commands/collections/sorted_set_unions.cc commands/command.cc
     commands/key_commands.cc commands/long_reply.cc commands/permissions.cc commands/scan.cc commands/sort_commands.cc
     commands/streams/admin_commands.cc commands/streams/claim_commands.cc commands/streams/delivery_commands.cc
-    commands/streams/group.cc commands/streams/group_commands.cc commands/streams/id_spans.cc
+    commands/streams/group.cc commands/streams/id_spans.cc
     commands/streams/info_commands.cc commands/streams/pending_command.cc commands/streams/progress.cc
     commands/streams/stream.cc commands/streams/stream_commands.cc commands/streams/stream_ids.cc
     commands/streams/stream_reads.cc commands/strings/bit_commands.cc commands/strings/bit_field_commands.cc

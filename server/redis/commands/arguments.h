@@ -22,6 +22,12 @@ std::string EchoedWord(ByteView word);
 
 /// As Redis prints it, and no other way: "01" and "+1" are none.
 std::optional<int64_t> ParseInteger(ByteView text);
+/// The same for an argument. kInvalidArgument with Redis' usual words.
+Result<int64_t> RequireInteger(ByteView text);
+/// kInvalidArgument with the words `error` if it is no integer, or less than `least`.
+Result<int64_t> RequireAtLeast(int64_t least, ByteView text, std::string_view error);
+/// Any digits, as in cursors and the IDs of streams.
+std::optional<uint64_t> ParseUnsigned(ByteView text);
 /// Not NaN.
 std::optional<double> ParseDouble(ByteView text);
 /// As SORT and score ranges read numbers: white space may come first, a zero byte ends it, and nothing at all is 0.
@@ -30,6 +36,11 @@ std::optional<double> ParseLenientDouble(ByteView text);
 /// The sum of two decimal numbers as Redis prints it: "10.6", not "10.59999999999999964". kInvalidArgument with Redis'
 /// words.
 Result<Bytes> AddDecimals(ByteView a, ByteView b);
+/// kInvalidArgument with Redis' words if it overflows.
+Result<int64_t> AddIntegers(int64_t a, int64_t b);
+
+/// The number of a database. kInvalidArgument with Redis' words.
+Result<uint32_t> ParseDatabase(ByteView text);
 
 /// EX, PX, EXAT and PXAT, or what a command's name says.
 struct RedisMoment {
@@ -38,13 +49,15 @@ struct RedisMoment {
 
   /// nullopt: `word` is none of the four.
   static std::optional<RedisMoment> Named(ByteView word);
+  /// Of a command that sets or reports an expiry, such as PSETEX, EXPIREAT or HPTTL.
+  static RedisMoment OfCommand(std::string_view name);
 };
 /// The milliseconds since 1970 that are meant, perhaps in the past: then it is at least 1. kInvalidArgument with Redis'
 /// words.
 Result<uint64_t> ParseMoment(RedisCall& call, const RedisMoment& moment, ByteView text);
 
 /// NX, XX, GT and LT.
-struct RedisExpiryCondition {
+struct RedisCondition {
   bool only_new = false;
   bool only_old = false;
   bool greater = false;
@@ -53,11 +66,13 @@ struct RedisExpiryCondition {
   /// False: `word` is none of the four.
   bool Add(ByteView word);
   /// An old expiry of 0 means none, which counts as the latest.
-  bool Allows(uint64_t old_ms, uint64_t new_ms) const;
+  bool AllowsExpiry(uint64_t old_ms, uint64_t new_ms) const;
 };
 
 /// For how long a command waits, in seconds; 0: for ever. kInvalidArgument with Redis' words.
 Result<Duration> ParseTimeout(ByteView text);
+/// The same in whole milliseconds.
+Result<Duration> ParseTimeoutMs(ByteView text);
 
 /// A part of `count` things, first and behind the last, from two indexes that count from the end if negative.
 struct Slice {
@@ -81,14 +96,19 @@ Result<RedisKeyWords> ParseKeyWords(const RedisCall& call, size_t counted_at);
 /// words.
 Result<int64_t> ParseCountLimit(const RedisCall& call, size_t at);
 
-/// What LMPOP, ZMPOP and those that wait for the same are asked for.
+/// The count that may follow the key of LPOP, SPOP and their like; 1 without it. kInvalidArgument with Redis' words.
+Result<int64_t> ParsePopCount(const RedisCall& call);
+
+/// What a pop from the first of several keys is asked for.
 struct RedisPopMany {
   std::optional<Duration> patience;  ///< nullopt: does not wait.
   RedisKeyWords keys;
   bool lowest = false;  ///< The first of the two ends.
   int64_t count = 1;
+  bool is_counted = false;  ///< The reply lists the elements, even a single one.
 };
-/// `lowest` and `highest`: the names of the ends. kInvalidArgument with Redis' words.
+/// Of LMPOP, BLMPOP, BLPOP and BRPOP, or those for sorted sets. `lowest` and `highest`: the names of the ends.
+/// kInvalidArgument with Redis' words.
 Result<RedisPopMany> ParsePopMany(const RedisCall& call, std::string_view lowest, std::string_view highest);
 
 }  // namespace orrery

@@ -67,6 +67,13 @@ Status RedisCall::PutString(const Bytes& place, RedisRecord record) {
   return RedisString::Replace(*this, place, std::move(record));
 }
 
+Status RedisCall::SetExpiry(RedisRecord& record, uint64_t expires_ms) {
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, expires_ms == 0 ? uint64_t{0} : transaction.NowMs());
+  if (expires_ms != 0 && expires_ms <= now_ms) return transaction.Remove(Place(1), record);
+  record.expires_ms = expires_ms;
+  return transaction.Put(Place(1), record);
+}
+
 Status RedisWrongCount(const RedisCommand& command) {
   return RedisError("ERR wrong number of arguments for '" + Bytes(command.name) + "' command");
 }

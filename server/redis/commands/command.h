@@ -86,6 +86,8 @@ struct RedisCall {
   Result<std::optional<RedisRecord>> Find(size_t index, RedisType type);
   /// As RedisString::Replace.
   Status PutString(const Bytes& place, RedisRecord record);
+  /// Gives `record`, which is that of word 1, an expiry (0: none). Removes the key if that has passed.
+  Status SetExpiry(RedisRecord& record, uint64_t expires_ms);
 };
 
 /// For a command with all its repetitions, or for one page of a long reply. Clients wait for seconds.
@@ -166,7 +168,6 @@ std::span<const RedisCommand> RedisStreamCommands();
 std::span<const RedisCommand> RedisChannelCommands();
 std::span<const RedisCommand> RedisTopologyCommands();
 std::span<const RedisCommand> RedisHyperLogLogCommands();
-std::span<const RedisCommand> RedisGroupCommands();
 std::span<const RedisCommand> RedisFieldExpiryCommands();
 std::span<const RedisCommand> RedisGeoCommands();
 std::span<const RedisCommand> RedisGeoSearchCommands();

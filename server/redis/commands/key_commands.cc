@@ -56,7 +56,7 @@ Status Type(RedisCall& call) {
 
 /// NX, XX, GT and LT of EXPIRE: whether the new moment may be set where the old one is.
 Result<bool> MayExpire(const RedisCall& call, uint64_t old_ms, uint64_t new_ms) {
-  RedisExpiryCondition condition;
+  RedisCondition condition;
   for (size_t i = 3; i < call.size(); ++i) {
     if (!condition.Add(call[i])) return RedisError("ERR Unsupported option " + EchoedWord(call[i]));
   }
@@ -65,35 +65,17 @@ Result<bool> MayExpire(const RedisCall& call, uint64_t old_ms, uint64_t new_ms) 
   }
   if (condition.greater && condition.less)
     return RedisError("ERR GT and LT options at the same time are not compatible");
-  return condition.Allows(old_ms, new_ms);
+  return condition.AllowsExpiry(old_ms, new_ms);
 }
 
-Status ExpireAt(RedisCall& call, const RedisMoment& moment) {
-  ORRERY_ASSIGN_OR_RETURN(const uint64_t expires_ms, ParseMoment(call, moment, call[2]));
+/// EXPIRE, PEXPIRE, EXPIREAT and PEXPIREAT.
+Status Expire(RedisCall& call) {
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t expires_ms,
+                          ParseMoment(call, RedisMoment::OfCommand(call.command.name), call[2]));
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> record, call.transaction.Find(call.Place(1)));
   ORRERY_ASSIGN_OR_RETURN(const bool may, MayExpire(call, record ? record->expires_ms : 0, expires_ms));
-  ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, call.transaction.NowMs());
-  if (!record || !may) {
-    call.reply.Integer(0);
-    return Status::Ok();
-  }
-  call.reply.Integer(1);
-  if (expires_ms <= now_ms) return call.transaction.Remove(call.Place(1), *record);
-  record->expires_ms = expires_ms;
-  return call.transaction.Put(call.Place(1), *record);
-}
-
-Status Expire(RedisCall& call) {
-  return ExpireAt(call, {.ms_per_unit = 1000});
-}
-Status ExpireMs(RedisCall& call) {
-  return ExpireAt(call, {});
-}
-Status ExpireAtSecond(RedisCall& call) {
-  return ExpireAt(call, {.ms_per_unit = 1000, .absolute = true});
-}
-Status ExpireAtMs(RedisCall& call) {
-  return ExpireAt(call, {.absolute = true});
+  call.reply.Integer(record && may ? 1 : 0);
+  return record && may ? call.SetExpiry(*record, expires_ms) : Status::Ok();
 }
 
 /// TTL, PTTL, EXPIRETIME and PEXPIRETIME.
@@ -102,10 +84,9 @@ Status TellExpiry(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, call.transaction.NowMs());
   int64_t answer = record ? -1 : -2;
   if (record && record->expires_ms != 0) {
-    const bool in_ms = call.command.name.starts_with('p');
-    const bool absolute = call.command.name.ends_with("expiretime");
-    const uint64_t ms = std::min<uint64_t>(record->expires_ms, INT64_MAX) - (absolute ? 0 : now_ms);
-    answer = static_cast<int64_t>(in_ms ? ms : (ms + 500) / 1000);
+    const RedisMoment moment = RedisMoment::OfCommand(call.command.name);
+    const uint64_t ms = std::min<uint64_t>(record->expires_ms, INT64_MAX) - (moment.absolute ? 0 : now_ms);
+    answer = static_cast<int64_t>(moment.ms_per_unit == 1 ? ms : (ms + 500) / 1000);
   }
   call.reply.Integer(answer);
   return Status::Ok();
@@ -115,9 +96,7 @@ Status Persist(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> record, call.transaction.Find(call.Place(1)));
   const bool changes = record && record->expires_ms != 0;
   call.reply.Integer(changes ? 1 : 0);
-  if (!changes) return Status::Ok();
-  record->expires_ms = 0;
-  return call.transaction.Put(call.Place(1), *record);
+  return changes ? call.SetExpiry(*record, 0) : Status::Ok();
 }
 
 /// Copies the rows of a collection to another key. The new ones belong to a new incarnation.
@@ -144,55 +123,43 @@ Status CopyRows(RedisCall& call, const Bytes& from, const Bytes& to, const Redis
   return Status::Ok();
 }
 
-/// RENAME, RENAMENX and COPY.
-Status Move(RedisCall& call, const Bytes& to, bool replaces, bool keeps_source, bool* done) {
+/// Moves or copies the key that is word 1. False: it does not exist, or the target is in the way.
+Result<bool> Move(RedisCall& call, const Bytes& to, bool replaces, bool keeps_source) {
   const Bytes from = call.Place(1);
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> source, call.transaction.Find(from));
-  if (!source) return keeps_source ? Status::Ok() : RedisError("ERR no such key");
+  if (!source) return call.command.name.starts_with("rename") ? RedisError("ERR no such key") : Result(false);
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> target, call.transaction.Find(to));
-  if (from == to || (target && !replaces)) return Status::Ok();
-  *done = true;
+  if (from == to || (target && !replaces)) return false;
   if (target) ORRERY_RETURN_IF_ERROR(call.transaction.Remove(to, *target));
   ORRERY_ASSIGN_OR_RETURN(const Timestamp start, call.transaction.Start());
   RedisRecord made = *source;
   made.incarnation = start.value();
   ORRERY_RETURN_IF_ERROR(call.transaction.Put(to, made));
   ORRERY_RETURN_IF_ERROR(CopyRows(call, from, to, *source, made));
-  return keeps_source ? Status::Ok() : call.transaction.Remove(from, *source);
+  if (!keeps_source) ORRERY_RETURN_IF_ERROR(call.transaction.Remove(from, *source));
+  return true;
 }
 
+/// RENAME and RENAMENX.
 Status Rename(RedisCall& call) {
-  bool done = false;
-  ORRERY_RETURN_IF_ERROR(Move(call, call.Place(2), true, false, &done));
-  call.reply.Ok();
+  const bool replaces = call.command.name == "rename";
+  ORRERY_ASSIGN_OR_RETURN(const bool done, Move(call, call.Place(2), replaces, false));
+  replaces ? call.reply.Ok() : call.reply.Integer(done ? 1 : 0);
   return Status::Ok();
 }
 
-Status RenameIfNew(RedisCall& call) {
-  bool done = false;
-  ORRERY_RETURN_IF_ERROR(Move(call, call.Place(2), false, false, &done));
+/// Answers MOVE or COPY.
+Status MoveElsewhere(RedisCall& call, const Bytes& to, bool replaces, bool keeps_source) {
+  if (to == call.Place(1)) return RedisError("ERR source and destination objects are the same");
+  ORRERY_ASSIGN_OR_RETURN(const bool done, Move(call, to, replaces, keeps_source));
   call.reply.Integer(done ? 1 : 0);
   return Status::Ok();
-}
-
-/// Of a database.
-Result<uint32_t> ParseDatabase(ByteView text) {
-  const std::optional<int64_t> number = ParseInteger(text);
-  if (!number) return RedisNotAnInteger();
-  if (*number < 0 || *number >= kRedisDatabases) return RedisError("ERR DB index is out of range");
-  return static_cast<uint32_t>(*number);
 }
 
 /// MOVE: to another database.
 Status MoveAway(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const uint32_t database, ParseDatabase(call[2]));
-  const Bytes to = RedisPlace(database, call[1]);
-  if (to == call.Place(1)) return RedisError("ERR source and destination objects are the same");
-  bool done = false;
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> source, call.transaction.Find(call.Place(1)));
-  if (source) ORRERY_RETURN_IF_ERROR(Move(call, to, false, false, &done));
-  call.reply.Integer(done ? 1 : 0);
-  return Status::Ok();
+  return MoveElsewhere(call, RedisPlace(database, call[1]), false, false);
 }
 
 Status Copy(RedisCall& call) {
@@ -207,12 +174,7 @@ Status Copy(RedisCall& call) {
       return RedisSyntaxError();
     }
   }
-  const Bytes to = RedisPlace(database, call[2]);
-  if (to == call.Place(1)) return RedisError("ERR source and destination objects are the same");
-  bool done = false;
-  ORRERY_RETURN_IF_ERROR(Move(call, to, replaces, true, &done));
-  call.reply.Integer(done ? 1 : 0);
-  return Status::Ok();
+  return MoveElsewhere(call, RedisPlace(database, call[2]), replaces, true);
 }
 
 Status Count(RedisCall& call) {
@@ -327,20 +289,20 @@ constexpr RedisCommand kCommands[] = {
     {"del", -2, kRedisWrites | kRedisRecords, Delete, 1, -1, 1},
     {"exists", -2, kRedisReads | kRedisRecords, Exists, 1, -1, 1},
     {"expire", -3, kRedisWrites | kRedisRecords, Expire, 1, 1, 1},
-    {"expireat", -3, kRedisWrites | kRedisRecords, ExpireAtSecond, 1, 1, 1},
+    {"expireat", -3, kRedisWrites | kRedisRecords, Expire, 1, 1, 1},
     {"expiretime", 2, kRedisReads | kRedisRecords, TellExpiry, 1, 1, 1},
     {"flushall", -1, kRedisWrites, Flush},
     {"flushdb", -1, kRedisWrites, Flush},
     {"keys", 2, kRedisReads, Keys},
     {"move", 3, kRedisWrites, MoveAway, 1, 1, 1},
     {"persist", 2, kRedisWrites | kRedisRecords, Persist, 1, 1, 1},
-    {"pexpire", -3, kRedisWrites | kRedisRecords, ExpireMs, 1, 1, 1},
-    {"pexpireat", -3, kRedisWrites | kRedisRecords, ExpireAtMs, 1, 1, 1},
+    {"pexpire", -3, kRedisWrites | kRedisRecords, Expire, 1, 1, 1},
+    {"pexpireat", -3, kRedisWrites | kRedisRecords, Expire, 1, 1, 1},
     {"pexpiretime", 2, kRedisReads | kRedisRecords, TellExpiry, 1, 1, 1},
     {"pttl", 2, kRedisReads | kRedisRecords, TellExpiry, 1, 1, 1},
     {"randomkey", 1, kRedisReads, RandomKey},
     {"rename", 3, kRedisWrites | kRedisPushes, Rename, 1, 2, 1},
-    {"renamenx", 3, kRedisWrites | kRedisPushes, RenameIfNew, 1, 2, 1},
+    {"renamenx", 3, kRedisWrites | kRedisPushes, Rename, 1, 2, 1},
     {"scan", -2, kRedisReads, Scan},
     {"touch", -2, kRedisReads | kRedisRecords, Exists, 1, -1, 1},
     {"ttl", 2, kRedisReads | kRedisRecords, TellExpiry, 1, 1, 1},

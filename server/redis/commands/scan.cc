@@ -1,7 +1,6 @@
 #include "server/redis/commands/scan.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "server/redis/cluster/queries.h"
 #include "server/redis/commands/arguments.h"
@@ -16,12 +15,10 @@ constexpr int64_t kCountMax = 10'000;
 
 Result<RedisScan> ParseScan(const RedisCall& call, size_t cursor, ByteView scope) {
   RedisScan scan;
-  const Bytes& text = call[cursor];
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return RedisError("ERR invalid cursor");
-  if (number != 0) {
-    const std::optional<Bytes> position = FindRedisCursor(call.shared, number);
+  const std::optional<uint64_t> number = ParseUnsigned(call[cursor]);
+  if (!number) return RedisError("ERR invalid cursor");
+  if (*number != 0) {
+    const std::optional<Bytes> position = FindRedisCursor(call.shared, *number);
     if (!position) {
       return RedisError("ERR invalid cursor: it is unknown or has expired; restart the scan from 0");
     }
@@ -41,10 +38,9 @@ Result<RedisScan> ParseScan(const RedisCall& call, size_t cursor, ByteView scope
     if (IsWord(call[i], "MATCH")) {
       scan.pattern = value;
     } else if (IsWord(call[i], "COUNT")) {
-      const std::optional<int64_t> count = ParseInteger(value);
-      if (!count) return RedisNotAnInteger();
-      if (*count < 1) return RedisSyntaxError();
-      scan.count = static_cast<uint32_t>(std::min(*count, kCountMax));
+      ORRERY_ASSIGN_OR_RETURN(const int64_t count, RequireInteger(value));
+      if (count < 1) return RedisSyntaxError();
+      scan.count = static_cast<uint32_t>(std::min(count, kCountMax));
     } else if (IsWord(call[i], "TYPE") && call.command.name == "scan") {
       scan.type = ToLower(value);
     } else {

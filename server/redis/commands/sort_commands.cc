@@ -60,11 +60,9 @@ Result<Options> ParseOptions(const RedisCall& call) {
     } else if (IsWord(call[i], "ALPHA")) {
       options.as_text = true;
     } else if (IsWord(call[i], "LIMIT") && left >= 2) {
-      const std::optional<int64_t> skip = ParseInteger(call[++i]);
-      const std::optional<int64_t> limit = ParseInteger(call[++i]);
-      if (!skip || !limit) return RedisNotAnInteger();
-      options.skip = std::max<int64_t>(*skip, 0);
-      options.limit = *limit;
+      ORRERY_ASSIGN_OR_RETURN(const int64_t skip, RequireInteger(call[++i]));
+      ORRERY_ASSIGN_OR_RETURN(options.limit, RequireInteger(call[++i]));
+      options.skip = std::max<int64_t>(skip, 0);
     } else if (IsWord(call[i], "STORE") && left >= 1 && may_store) {
       options.store = ++i;
     } else if (IsWord(call[i], "BY") && left >= 1) {

@@ -27,7 +27,6 @@ RedisCommandTable AllRedisCommands() {
   table.Add(RedisTopologyCommands(), "server");
   table.Add(RedisScriptCommands(), "scripting");
   table.Add(RedisHyperLogLogCommands(), "hyperloglog");
-  table.Add(RedisGroupCommands(), "stream");
   table.Add(RedisFieldExpiryCommands(), "hash");
   table.Add(RedisGeoCommands(), "geo");
   table.Add(RedisGeoSearchCommands(), "geo");

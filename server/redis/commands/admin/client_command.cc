@@ -78,9 +78,8 @@ struct ClientFilter {
 
   Status Add(const Bytes& option, const Bytes& value) {
     if (IsWord(option, "ID")) {
-      const std::optional<int64_t> id = ParseInteger(value);
-      if (!id || *id <= 0) return RedisError("ERR client-id should be greater than 0");
-      ids.insert(static_cast<uint64_t>(*id));
+      ORRERY_ASSIGN_OR_RETURN(const int64_t id, RequireAtLeast(1, value, "ERR client-id should be greater than 0"));
+      ids.insert(static_cast<uint64_t>(id));
     } else if (IsWord(option, "LADDR")) {
       local_address = value;
     } else if (IsWord(option, "ADDR")) {
@@ -157,9 +156,8 @@ Status UnblockClient(RedisCall& call) {
   if (call.size() == 4 && !fails && !IsWord(call[3], "TIMEOUT")) {
     return RedisError("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
   }
-  const std::optional<int64_t> id = ParseInteger(call[2]);
-  if (!id) return RedisNotAnInteger();
-  const auto peer = call.shared.peers.find(static_cast<uint64_t>(*id));
+  ORRERY_ASSIGN_OR_RETURN(const int64_t id, RequireInteger(call[2]));
+  const auto peer = call.shared.peers.find(static_cast<uint64_t>(id));
   RedisWaits::Waiter* const waiter = peer == call.shared.peers.end() ? nullptr : peer->second.waiter;
   const bool blocked = waiter != nullptr && !waiter->unblocked;
   if (blocked) {

@@ -124,10 +124,7 @@ Status Echo(RedisCall& call) {
 }
 
 Status Select(RedisCall& call) {
-  const std::optional<int64_t> database = ParseInteger(call[1]);
-  if (!database) return RedisNotAnInteger();
-  if (*database < 0 || *database >= kRedisDatabases) return RedisError("ERR DB index is out of range");
-  call.choices.database = static_cast<uint32_t>(*database);
+  ORRERY_ASSIGN_OR_RETURN(call.choices.database, ParseDatabase(call[1]));
   call.reply.Ok();
   return Status::Ok();
 }

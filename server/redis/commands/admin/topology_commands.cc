@@ -231,15 +231,11 @@ Status Role(RedisCall& call) {
 
 /// A write is durable, and every store serves it, once it is acknowledged. So each other store that is up counts.
 Status AwaitReplicas(RedisCall& call) {
-  constexpr int64_t kWaitMsMax = int64_t{1} << 40;
-  const std::optional<int64_t> wanted = ParseInteger(call[1]);
-  const std::optional<int64_t> ms = ParseInteger(call[2]);
-  if (!wanted) return RedisNotAnInteger();
-  if (!ms) return RedisError("ERR timeout is not an integer or out of range");
-  if (*ms < 0) return RedisError("ERR timeout is negative");
+  ORRERY_ASSIGN_OR_RETURN(const int64_t wanted, RequireInteger(call[1]));
+  ORRERY_ASSIGN_OR_RETURN(const Duration patience, ParseTimeoutMs(call[2]));
   const int64_t others = std::max<int64_t>(std::ranges::count(SurveyStores(call), true, &RedisStore::up) - 1, 0);
   call.reply.Integer(others);
-  if (others < *wanted) call.waits = milliseconds(std::min(*ms, kWaitMsMax));
+  if (others < wanted) call.waits = patience;
   return Status::Ok();
 }
 

@@ -50,10 +50,7 @@ Result<std::optional<RedisCollection>> RedisCollection::Find(RedisCall& call, si
 }
 
 Result<RedisCollection> RedisCollection::FindOrMake(RedisCall& call, size_t index, RedisType type) {
-  return FindOrMake(call, call.Place(index), type);
-}
-
-Result<RedisCollection> RedisCollection::FindOrMake(RedisCall& call, const Bytes& place, RedisType type) {
+  const Bytes place = call.Place(index);
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> record, call.transaction.Find(place));
   if (record && record->type != type) return RedisWrongType();
   if (record) return RedisCollection(call, place, *std::move(record));
@@ -194,7 +191,19 @@ Status RedisCollection::SaveAdded(uint64_t count, uint64_t new_rows) {
   return Save(count);
 }
 
-Status TellSize(RedisCall& call, RedisType type) {
+RedisType CollectionTypeOf(const RedisCommand& command) {
+  switch (command.name.front()) {
+    case 'h': return RedisType::kHash;
+    case 'l': return RedisType::kList;
+    case 's': return RedisType::kSet;
+    case 'x': return RedisType::kStream;
+    case 'z': return RedisType::kSortedSet;
+    default: ORRERY_UNREACHABLE("a command for collections");
+  }
+}
+
+Status TellSize(RedisCall& call) {
+  const RedisType type = CollectionTypeOf(call.command);
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisCollection> found, RedisCollection::Find(call, 1, type));
   ORRERY_ASSIGN_OR_RETURN(auto expired, found ? found->Expired() : RedisFieldExpiries::ByField());
   const TrashOnExit free_expired(call.trash(), expired);
@@ -202,8 +211,8 @@ Status TellSize(RedisCall& call, RedisType type) {
   return Status::Ok();
 }
 
-Status ScanCollection(RedisCall& call, RedisType type, size_t per_row,
-                      FunctionRef<void(const Bytes& member, const Bytes& value)> tell) {
+Status ScanCollection(RedisCall& call) {
+  const RedisType type = CollectionTypeOf(call.command);
   // A cursor names a member, not a row: rows move when the collection is rebuilt, renamed or copied.
   const Bytes scope = "member:";
   ORRERY_ASSIGN_OR_RETURN(const RedisScan scan, ParseScan(call, 2, scope));
@@ -224,15 +233,23 @@ Status ScanCollection(RedisCall& call, RedisType type, size_t per_row,
   if (found && found->has_expiries()) ORRERY_RETURN_IF_ERROR(DropExpiredFields(call, *found, rows));
   call.reply.Array(2);
   call.reply.Bulk(more ? std::to_string(call.shared.cursors.Keep(last + '\0')) : "0");
-  call.reply.Array(rows.size() * (scan.fields ? 1 : per_row));
+  const bool with_values = !scan.fields && type != RedisType::kSet;
+  call.reply.Array(rows.size() * (with_values ? 2 : 1));
   for (const KeyValue& row : rows) {
-    scan.fields ? call.reply.Bulk(found->MemberOf(row.key)) : tell(found->MemberOf(row.key), row.value);
+    call.reply.Bulk(found->MemberOf(row.key));
+    if (!with_values) continue;
+    type == RedisType::kHash ? call.reply.Bulk(row.value) : call.reply.Bulk(FormatDouble(ScoreOf(row.value)));
   }
   return Status::Ok();
 }
 
-Status TellCollection(RedisCall& call, RedisType type, void (RespWriter::*begin)(size_t),
-                      FunctionRef<void(const Bytes& member, const Bytes& value)> tell) {
+Status TellCollection(RedisCall& call) {
+  const RedisType type = CollectionTypeOf(call.command);
+  const bool with_members = call.command.name != "hvals";
+  const bool with_values = call.command.name == "hvals" || call.command.name == "hgetall";
+  const auto begin = with_members && with_values ? &RespWriter::Map
+                     : type == RedisType::kSet   ? &RespWriter::Set
+                                                 : &RespWriter::Array;
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisCollection> found, RedisCollection::Find(call, 1, type));
   RedisSelection all;
   if (found) all = {.parts = {found->Range()}, .limit = found->size(), .exact = true};
@@ -242,7 +259,9 @@ Status TellCollection(RedisCall& call, RedisType type, void (RespWriter::*begin)
   uint64_t told = 0;
   const auto tell_if_alive = [&](const KeyValue& row) {
     const Bytes member = found->MemberOf(row.key);
-    if (!expired.contains(member) && ++told <= promised) tell(member, row.value);
+    if (expired.contains(member) || ++told > promised) return;
+    if (with_members) call.reply.Bulk(member);
+    if (with_values) call.reply.Bulk(row.value);
   };
   ORRERY_RETURN_IF_ERROR(TellRows(
       call, std::move(all), [&](uint64_t) { (call.reply.*begin)(promised); }, tell_if_alive));

@@ -21,7 +21,6 @@ class RedisCollection {
   static Result<std::optional<RedisCollection>> Find(RedisCall& call, size_t index, RedisType type);
   /// An empty one if there is none. Suspends.
   static Result<RedisCollection> FindOrMake(RedisCall& call, size_t index, RedisType type);
-  static Result<RedisCollection> FindOrMake(RedisCall& call, const Bytes& place, RedisType type);
   /// An empty one in the place of whatever is there. Suspends.
   static Result<RedisCollection> Replace(RedisCall& call, const Bytes& place, RedisType type);
 
@@ -95,14 +94,14 @@ class RedisCollection {
 /// Members of a set have nothing to store; some clients take an empty value for none.
 inline constexpr char kRedisMember[] = "1";
 
-/// Answers HLEN, LLEN, SCARD and ZCARD. Suspends.
-Status TellSize(RedisCall& call, RedisType type);
-/// Answers HSCAN, SSCAN and ZSCAN: `tell` writes what is told of a row, `per_row` values. Suspends.
-Status ScanCollection(RedisCall& call, RedisType type, size_t per_row,
-                      FunctionRef<void(const Bytes& member, const Bytes& value)> tell);
+/// The type that a command for collections works on, by the first letter of its name. Does not suspend.
+RedisType CollectionTypeOf(const RedisCommand& command);
+/// Answers HLEN, LLEN, SCARD, XLEN and ZCARD. Suspends.
+Status TellSize(RedisCall& call);
+/// Answers HSCAN, SSCAN and ZSCAN. Suspends.
+Status ScanCollection(RedisCall& call);
 
 /// Answers HGETALL, HKEYS, HVALS and SMEMBERS, as TellRows does. A missing key tells what an empty one would. Suspends.
-Status TellCollection(RedisCall& call, RedisType type, void (RespWriter::*begin)(size_t),
-                      FunctionRef<void(const Bytes& member, const Bytes& value)> tell);
+Status TellCollection(RedisCall& call);
 
 }  // namespace orrery

@@ -17,9 +17,9 @@ Status AnswerForFields(RedisCall& call, RedisHash& hash, size_t at,
   if (!IsWord(call[at], "FIELDS")) {
     return RedisError("ERR Mandatory argument FIELDS is missing or not at the right position");
   }
-  const std::optional<int64_t> count = ParseInteger(call[at + 1]);
-  if (!count || *count < 1) return RedisError("ERR Parameter `numFields` should be greater than 0");
-  if (static_cast<size_t>(*count) != call.size() - at - 2) {
+  ORRERY_ASSIGN_OR_RETURN(const int64_t count,
+                          RequireAtLeast(1, call[at + 1], "ERR Parameter `numFields` should be greater than 0"));
+  if (static_cast<size_t>(count) != call.size() - at - 2) {
     return RedisError("ERR The `numfields` parameter must match the number of arguments");
   }
   call.reply.Array(call.size() - at - 2);
@@ -31,24 +31,19 @@ Status AnswerForFields(RedisCall& call, RedisHash& hash, size_t at,
   return hash.Save();
 }
 
-/// What the name of the command says.
-RedisMoment MomentOfFieldCommand(std::string_view name) {
-  return {.ms_per_unit = name.starts_with("hp") ? 1 : 1000, .absolute = name.ends_with("at") || name.ends_with("time")};
-}
-
 /// HEXPIRE, HPEXPIRE, HEXPIREAT and HPEXPIREAT.
 Status ExpireFields(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::Find(call));
   if (ParseInteger(call[2]).value_or(0) < 0) return RedisError("ERR invalid expire time, must be >= 0");
   ORRERY_ASSIGN_OR_RETURN(const uint64_t expires_ms,
-                          ParseMoment(call, MomentOfFieldCommand(call.command.name), call[2]));
+                          ParseMoment(call, RedisMoment::OfCommand(call.command.name), call[2]));
   if (expires_ms > kRedisFieldExpiryMax) return RedisBadExpiry(call.command);
   ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, call.transaction.NowMs());
   call.has_deleted_fields = expires_ms <= now_ms;
-  RedisExpiryCondition condition;
+  RedisCondition condition;
   const size_t fields_at = condition.Add(call[3]) ? 4 : 3;
   return AnswerForFields(call, hash, fields_at, [&](const Bytes& name, RedisHash::Field& field) -> Result<int64_t> {
-    if (!condition.Allows(field.expires_ms, expires_ms)) return 0;
+    if (!condition.AllowsExpiry(field.expires_ms, expires_ms)) return 0;
     ORRERY_RETURN_IF_ERROR(expires_ms > now_ms ? hash.SetExpiry(name, field, expires_ms) : hash.Erase(name, field));
     return expires_ms > now_ms ? 1 : 2;
   });
@@ -66,7 +61,7 @@ Status PersistFields(RedisCall& call) {
 /// HTTL, HPTTL, HEXPIRETIME and HPEXPIRETIME. Seconds are rounded up.
 Status TellFieldExpiries(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::Find(call));
-  const RedisMoment moment = MomentOfFieldCommand(call.command.name);
+  const RedisMoment moment = RedisMoment::OfCommand(call.command.name);
   return AnswerForFields(call, hash, 2, [&](const Bytes&, RedisHash::Field& field) -> Result<int64_t> {
     if (field.expires_ms == 0) return kNoFieldExpiry;
     ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, call.transaction.NowMs());

@@ -61,23 +61,6 @@ Status GetMany(RedisCall& call) {
   });
 }
 
-Status GetAll(RedisCall& call) {
-  return TellCollection(call, RedisType::kHash, &RespWriter::Map, [&call](const Bytes& field, const Bytes& value) {
-    call.reply.Bulk(field);
-    call.reply.Bulk(value);
-  });
-}
-
-Status Fields(RedisCall& call) {
-  return TellCollection(call, RedisType::kHash, &RespWriter::Array,
-                        [&call](const Bytes& field, const Bytes&) { call.reply.Bulk(field); });
-}
-
-Status Values(RedisCall& call) {
-  return TellCollection(call, RedisType::kHash, &RespWriter::Array,
-                        [&call](const Bytes&, const Bytes& value) { call.reply.Bulk(value); });
-}
-
 Status Delete(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::Find(call));
   int64_t removed = 0;
@@ -88,10 +71,6 @@ Status Delete(RedisCall& call) {
   }));
   call.reply.Integer(removed);
   return hash.Save();
-}
-
-Status Count(RedisCall& call) {
-  return TellSize(call, RedisType::kHash);
 }
 
 /// HEXISTS and HSTRLEN.
@@ -109,17 +88,13 @@ Status Replace(RedisHash& hash, const Bytes& name, HashField& field, Bytes value
 }
 
 Status IncrementBy(RedisCall& call) {
-  const std::optional<int64_t> change = ParseInteger(call[3]);
-  if (!change) return RedisNotAnInteger();
+  ORRERY_ASSIGN_OR_RETURN(const int64_t change, RequireInteger(call[3]));
   ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::FindOrMake(call));
   ORRERY_ASSIGN_OR_RETURN(HashField field, hash.Lookup(call[2]));
   const std::optional<Bytes>& old = field.value;
   const std::optional<int64_t> number = ParseInteger(old.value_or("0"));
   if (!number) return RedisError("ERR hash value is not an integer");
-  int64_t sum = 0;
-  if (__builtin_add_overflow(*number, *change, &sum)) {
-    return RedisError("ERR increment or decrement would overflow");
-  }
+  ORRERY_ASSIGN_OR_RETURN(const int64_t sum, AddIntegers(*number, change));
   call.reply.Integer(sum);
   return Replace(hash, call[2], field, std::to_string(sum));
 }
@@ -137,29 +112,22 @@ Status IncrementByFloat(RedisCall& call) {
   return Replace(hash, call[2], field, sum);
 }
 
-Status Scan(RedisCall& call) {
-  return ScanCollection(call, RedisType::kHash, 2, [&call](const Bytes& field, const Bytes& value) {
-    call.reply.Bulk(field);
-    call.reply.Bulk(value);
-  });
-}
-
 constexpr RedisCommand kCommands[] = {
     {"hdel", -3, kRedisWrites | kRedisRecords | kRedisMembers, Delete, 1, 1, 1},
     {"hexists", 3, kRedisReads | kRedisRecords | kRedisMembers, Measure, 1, 1, 1},
     {"hget", 3, kRedisReads | kRedisRecords | kRedisMembers, Get, 1, 1, 1},
-    {"hgetall", 2, kRedisReads, GetAll, 1, 1, 1},
+    {"hgetall", 2, kRedisReads, TellCollection, 1, 1, 1},
     {"hincrby", 4, kRedisWrites | kRedisRecords | kRedisFieldPairs, IncrementBy, 1, 1, 1},
     {"hincrbyfloat", 4, kRedisWrites | kRedisRecords | kRedisFieldPairs, IncrementByFloat, 1, 1, 1},
-    {"hkeys", 2, kRedisReads, Fields, 1, 1, 1},
-    {"hlen", 2, kRedisReads | kRedisRecords, Count, 1, 1, 1},
+    {"hkeys", 2, kRedisReads, TellCollection, 1, 1, 1},
+    {"hlen", 2, kRedisReads | kRedisRecords, TellSize, 1, 1, 1},
     {"hmget", -3, kRedisReads | kRedisRecords | kRedisMembers, GetMany, 1, 1, 1},
     {"hmset", -4, kRedisWrites | kRedisRecords | kRedisFieldPairs, Set, 1, 1, 1},
-    {"hscan", -3, kRedisReads, Scan, 1, 1, 1},
+    {"hscan", -3, kRedisReads, ScanCollection, 1, 1, 1},
     {"hset", -4, kRedisWrites | kRedisRecords | kRedisFieldPairs, Set, 1, 1, 1},
     {"hsetnx", 4, kRedisWrites | kRedisRecords | kRedisFieldPairs, SetIfNew, 1, 1, 1},
     {"hstrlen", 3, kRedisReads | kRedisRecords | kRedisMembers, Measure, 1, 1, 1},
-    {"hvals", 2, kRedisReads, Values, 1, 1, 1},
+    {"hvals", 2, kRedisReads, TellCollection, 1, 1, 1},
 };
 
 }  // namespace

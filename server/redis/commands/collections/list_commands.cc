@@ -31,31 +31,25 @@ Status Push(RedisCall& call) {
 Status Pop(RedisCall& call) {
   if (call.size() > 3) return RedisWrongCount(call.command);
   const bool left = call.command.name == "lpop";
-  const std::optional<int64_t> count = call.size() == 3 ? ParseInteger(call[2]) : 1;
-  if (!count || *count < 0) return RedisError("ERR value is out of range, must be positive");
+  ORRERY_ASSIGN_OR_RETURN(const int64_t count, ParsePopCount(call));
   ORRERY_ASSIGN_OR_RETURN(std::optional<List> list, List::Find(call, 1));
   if (!list) {
     call.size() == 3 ? call.reply.NullArray() : call.reply.Null();
     return Status::Ok();
   }
-  ORRERY_ASSIGN_OR_RETURN(Elements popped, list->Pop(left, std::min(*count, list->size())));
+  ORRERY_ASSIGN_OR_RETURN(Elements popped, list->Pop(left, std::min(count, list->size())));
   const TrashOnExit free_popped(call.trash(), popped);
   if (call.size() == 3) call.reply.Array(popped.size());
   for (const Bytes& element : popped) call.reply.Bulk(element);
   return popped.empty() ? Status::Ok() : list->Save();
 }
 
-Status Length(RedisCall& call) {
-  return TellSize(call, RedisType::kList);
-}
-
 Status Range(RedisCall& call) {
-  const std::optional<int64_t> first = ParseInteger(call[2]);
-  const std::optional<int64_t> last = ParseInteger(call[3]);
-  if (!first || !last) return RedisNotAnInteger();
+  ORRERY_ASSIGN_OR_RETURN(const int64_t first, RequireInteger(call[2]));
+  ORRERY_ASSIGN_OR_RETURN(const int64_t last, RequireInteger(call[3]));
   ORRERY_ASSIGN_OR_RETURN(std::optional<List> list, List::Find(call, 1));
   ORRERY_ASSIGN_OR_RETURN(RedisSelection selection,
-                          list ? list->Select(SliceOf(*first, *last, list->size())) : RedisSelection());
+                          list ? list->Select(SliceOf(first, last, list->size())) : RedisSelection());
   return TellRows(
       call, std::move(selection), [&call](uint64_t count) { call.reply.Array(count); },
       [&call](const KeyValue& row) { call.reply.Bulk(row.value); });
@@ -68,10 +62,9 @@ std::optional<int64_t> IndexIn(const List& list, int64_t index) {
 }
 
 Status At(RedisCall& call) {
-  const std::optional<int64_t> wanted = ParseInteger(call[2]);
-  if (!wanted) return RedisNotAnInteger();
+  ORRERY_ASSIGN_OR_RETURN(const int64_t wanted, RequireInteger(call[2]));
   ORRERY_ASSIGN_OR_RETURN(std::optional<List> list, List::Find(call, 1));
-  const std::optional<int64_t> index = list ? IndexIn(*list, *wanted) : std::nullopt;
+  const std::optional<int64_t> index = list ? IndexIn(*list, wanted) : std::nullopt;
   if (!index) {
     call.reply.Null();
     return Status::Ok();
@@ -82,11 +75,10 @@ Status At(RedisCall& call) {
 }
 
 Status Set(RedisCall& call) {
-  const std::optional<int64_t> wanted = ParseInteger(call[2]);
-  if (!wanted) return RedisNotAnInteger();
+  ORRERY_ASSIGN_OR_RETURN(const int64_t wanted, RequireInteger(call[2]));
   ORRERY_ASSIGN_OR_RETURN(std::optional<List> list, List::Find(call, 1));
   if (!list) return RedisError("ERR no such key");
-  const std::optional<int64_t> index = IndexIn(*list, *wanted);
+  const std::optional<int64_t> index = IndexIn(*list, wanted);
   if (!index) return RedisError("ERR index out of range");
   ORRERY_RETURN_IF_ERROR(list->Set(*index, call[3]));
   call.reply.Ok();
@@ -94,32 +86,30 @@ Status Set(RedisCall& call) {
 }
 
 Status Trim(RedisCall& call) {
-  const std::optional<int64_t> first = ParseInteger(call[2]);
-  const std::optional<int64_t> last = ParseInteger(call[3]);
-  if (!first || !last) return RedisNotAnInteger();
+  ORRERY_ASSIGN_OR_RETURN(const int64_t first, RequireInteger(call[2]));
+  ORRERY_ASSIGN_OR_RETURN(const int64_t last, RequireInteger(call[3]));
   ORRERY_ASSIGN_OR_RETURN(std::optional<List> list, List::Find(call, 1));
   call.reply.Ok();
   if (!list) return Status::Ok();
-  const Slice slice = SliceOf(*first, *last, list->size());
+  const Slice slice = SliceOf(first, last, list->size());
   if (slice.size() == list->size()) return Status::Ok();
   ORRERY_RETURN_IF_ERROR(list->Trim(slice));
   return list->Save();
 }
 
 Status Remove(RedisCall& call) {
-  const std::optional<int64_t> count = ParseInteger(call[2]);
-  if (!count) return RedisNotAnInteger();
+  ORRERY_ASSIGN_OR_RETURN(const int64_t count, RequireInteger(call[2]));
   ORRERY_ASSIGN_OR_RETURN(std::optional<List> list, List::Find(call, 1));
   std::vector<List::Spot> spots;
   const TrashOnExit free_spots(call.trash(), spots);
   // From the end if the count is negative; all if it is zero.
-  const uint64_t wanted = *count < 0 ? -static_cast<uint64_t>(*count) : static_cast<uint64_t>(*count);
+  const uint64_t wanted = count < 0 ? -static_cast<uint64_t>(count) : static_cast<uint64_t>(count);
   const auto keep = [&](List::Spot spot) -> Result<bool> {
     PushInSlices(spots, std::move(spot));
     ORRERY_RETURN_IF_ERROR(call.transaction.Hold(spots.size() * kRedisRowOverheadBytes));
     return spots.size() != wanted;
   };
-  if (list) ORRERY_RETURN_IF_ERROR(list->Search(call[3], *count >= 0, list->size(), keep));
+  if (list) ORRERY_RETURN_IF_ERROR(list->Search(call[3], count >= 0, list->size(), keep));
   call.reply.Integer(static_cast<int64_t>(spots.size()));
   if (spots.empty()) return Status::Ok();
   ORRERY_RETURN_IF_ERROR(list->Erase(spots));
@@ -193,26 +183,7 @@ Status PopAndPush(RedisCall& call) {
   return MoveOne(call, false, true);
 }
 
-/// BLPOP and BRPOP: from the first list that has something.
-Status PopFirst(RedisCall& call) {
-  ORRERY_ASSIGN_OR_RETURN(const Duration patience, ParseTimeout(call.words.back()));
-  for (size_t i = 1; i + 1 < call.size(); ++i) {
-    ORRERY_ASSIGN_OR_RETURN(std::optional<List> list, List::Find(call, i));
-    if (!list) continue;
-    const bool left = call.command.name == "blpop";
-    ORRERY_ASSIGN_OR_RETURN(const Elements popped, list->Pop(left, 1));
-    if (call.consumer != nullptr) ORRERY_RETURN_IF_ERROR(call.consumer->Record(call, i, left, popped.front()));
-    call.reply.Array(2);
-    call.reply.Bulk(call[i]);
-    call.reply.Bulk(popped.front());
-    return list->Save();
-  }
-  call.reply.NullArray();
-  call.waits = patience;
-  return Status::Ok();
-}
-
-/// LMPOP and BLMPOP: several from the first list that has something.
+/// BLPOP, BRPOP, LMPOP and BLMPOP: from the first list that has something.
 Status PopMany(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const RedisPopMany asked, ParsePopMany(call, "LEFT", "RIGHT"));
   for (size_t i = asked.keys.begin; i < asked.keys.end; ++i) {
@@ -220,9 +191,12 @@ Status PopMany(RedisCall& call) {
     if (!list) continue;
     ORRERY_ASSIGN_OR_RETURN(Elements popped, list->Pop(asked.lowest, std::min(asked.count, list->size())));
     const TrashOnExit free_popped(call.trash(), popped);
+    if (call.consumer != nullptr && !asked.is_counted) {
+      ORRERY_RETURN_IF_ERROR(call.consumer->Record(call, i, asked.lowest, popped.front()));
+    }
     call.reply.Array(2);
     call.reply.Bulk(call[i]);
-    call.reply.Array(popped.size());
+    if (asked.is_counted) call.reply.Array(popped.size());
     for (const Bytes& element : popped) call.reply.Bulk(element);
     return list->Save();
   }
@@ -242,22 +216,18 @@ Result<Search> ParseSearch(const RedisCall& call) {
   Search search;
   for (size_t i = 3; i < call.size(); i += 2) {
     if (i + 1 == call.size()) return RedisSyntaxError();
-    const std::optional<int64_t> number = ParseInteger(call[i + 1]);
     if (IsWord(call[i], "RANK")) {
-      if (!number) return RedisNotAnInteger();
-      if (*number == std::numeric_limits<int64_t>::min()) return RedisError("ERR value is out of range");
-      if (*number == 0) {
+      ORRERY_ASSIGN_OR_RETURN(search.rank, RequireInteger(call[i + 1]));
+      if (search.rank == std::numeric_limits<int64_t>::min()) return RedisError("ERR value is out of range");
+      if (search.rank == 0) {
         return RedisError(
             "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... "
             "or use negative to start from the end of the list");
       }
-      search.rank = *number;
     } else if (IsWord(call[i], "COUNT")) {
-      if (!number || *number < 0) return RedisError("ERR COUNT can't be negative");
-      search.count = *number;
+      ORRERY_ASSIGN_OR_RETURN(search.count, RequireAtLeast(0, call[i + 1], "ERR COUNT can't be negative"));
     } else if (IsWord(call[i], "MAXLEN")) {
-      if (!number || *number < 0) return RedisError("ERR MAXLEN can't be negative");
-      search.compared_max = *number;
+      ORRERY_ASSIGN_OR_RETURN(search.compared_max, RequireAtLeast(0, call[i + 1], "ERR MAXLEN can't be negative"));
     } else {
       return RedisSyntaxError();
     }
@@ -293,12 +263,12 @@ constexpr uint32_t kPushes = kRedisWrites | kRedisPushes;
 constexpr RedisCommand kCommands[] = {
     {"blmove", 6, kWaits | kRedisPushes, Move, 1, 2, 1},
     {"blmpop", -5, kWaits, PopMany, 0, 0, 0, 2},
-    {"blpop", -3, kWaits | kRedisRedelivers, PopFirst, 1, -2, 1},
-    {"brpop", -3, kWaits | kRedisRedelivers, PopFirst, 1, -2, 1},
+    {"blpop", -3, kWaits | kRedisRedelivers, PopMany, 1, -2, 1},
+    {"brpop", -3, kWaits | kRedisRedelivers, PopMany, 1, -2, 1},
     {"brpoplpush", 4, kWaits | kRedisPushes, PopAndPush, 1, 2, 1},
     {"lindex", 3, kRedisReads, At, 1, 1, 1},
     {"linsert", 5, kRedisWrites, Insert, 1, 1, 1},
-    {"llen", 2, kRedisReads | kRedisRecords, Length, 1, 1, 1},
+    {"llen", 2, kRedisReads | kRedisRecords, TellSize, 1, 1, 1},
     {"lmove", 5, kPushes, Move, 1, 2, 1},
     {"lmpop", -4, kRedisWrites, PopMany, 0, 0, 0, 1},
     {"lpop", -2, kRedisWrites | kRedisRecords | kRedisPops, Pop, 1, 1, 1},

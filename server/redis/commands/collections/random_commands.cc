@@ -17,13 +17,13 @@ struct Wish {
   bool values = false;           ///< With what is stored with them, or their scores.
 };
 
-Result<Wish> ParseWish(const RedisCall& call, std::string_view values) {
+Result<Wish> ParseWish(const RedisCall& call, RedisType type) {
   Wish wish;
   if (call.size() == 2) return wish;
-  wish.count = ParseInteger(call[2]);
-  if (!wish.count) return RedisNotAnInteger();
+  ORRERY_ASSIGN_OR_RETURN(wish.count, RequireInteger(call[2]));
   if (call.size() > 3) {
-    if (values.empty() || call.size() > 4 || !IsWord(call[3], values)) return RedisSyntaxError();
+    const bool is_known = IsWord(call[3], type == RedisType::kHash ? "WITHVALUES" : "WITHSCORES");
+    if (type == RedisType::kSet || call.size() > 4 || !is_known) return RedisSyntaxError();
     wish.values = true;
   }
   if (*wish.count < -kRepeatedMax || (wish.values && *wish.count > INT64_MAX / 2))
@@ -39,9 +39,9 @@ void TellOne(RedisCall& call, const RedisCollection& collection, const Wish& wis
   scores ? call.reply.Double(ScoreOf(row.value)) : call.reply.Bulk(row.value);
 }
 
-/// `values`: the word that asks for more than members; empty: there is none.
-Status Choose(RedisCall& call, RedisType type, std::string_view values) {
-  ORRERY_ASSIGN_OR_RETURN(const Wish wish, ParseWish(call, values));
+Status Choose(RedisCall& call) {
+  const RedisType type = CollectionTypeOf(call.command);
+  ORRERY_ASSIGN_OR_RETURN(const Wish wish, ParseWish(call, type));
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisCollection> found, RedisCollection::Find(call, 1, type));
   const int64_t count = wish.count.value_or(1);
   RedisDrawnRows drawn;
@@ -62,20 +62,10 @@ Status Choose(RedisCall& call, RedisType type, std::string_view values) {
   return Status::Ok();
 }
 
-Status ChooseMember(RedisCall& call) {
-  return Choose(call, RedisType::kSet, "");
-}
-Status ChooseField(RedisCall& call) {
-  return Choose(call, RedisType::kHash, "WITHVALUES");
-}
-Status ChooseScored(RedisCall& call) {
-  return Choose(call, RedisType::kSortedSet, "WITHSCORES");
-}
-
 constexpr RedisCommand kCommands[] = {
-    {"hrandfield", -2, kRedisReads, ChooseField, 1, 1, 1},
-    {"srandmember", -2, kRedisReads, ChooseMember, 1, 1, 1},
-    {"zrandmember", -2, kRedisReads, ChooseScored, 1, 1, 1},
+    {"hrandfield", -2, kRedisReads, Choose, 1, 1, 1},
+    {"srandmember", -2, kRedisReads, Choose, 1, 1, 1},
+    {"zrandmember", -2, kRedisReads, Choose, 1, 1, 1},
 };
 
 }  // namespace

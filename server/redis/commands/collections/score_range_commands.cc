@@ -51,62 +51,39 @@ Result<MemberEdge> ParseMemberEdge(ByteView text) {
   return RedisError("ERR min or max not valid string range item");
 }
 
-/// An error if its ends make no sense, be the key there or not.
-Status CheckEnds(const Part& part) {
-  for (const Bytes& end : {part.from, part.to}) {
-    if (part.by == By::kPlace && !ParseInteger(end)) return RedisNotAnInteger();
-    if (part.by == By::kScore) ORRERY_RETURN_IF_ERROR(ParseEdge(end).status());
-    if (part.by == By::kMember) ORRERY_RETURN_IF_ERROR(ParseMemberEdge(end).status());
-  }
-  return Status::Ok();
-}
-
-/// The set of which a part is asked for.
-Result<std::optional<RedisSortedSet>> Find(RedisCall& call, size_t index, const Part& part) {
-  ORRERY_RETURN_IF_ERROR(CheckEnds(part));
-  return RedisSortedSet::Find(call, index);
-}
-
-/// nullopt: nothing can be in it.
-Result<std::optional<RedisSortedSet::Query>> QueryOf(const std::optional<RedisSortedSet>& found, const Part& part) {
-  using Query = std::optional<RedisSortedSet::Query>;
-  if (!found) return Query();
-  const RedisSortedSet& set = *found;
+/// Finds the set of which a part is asked for, which is word `index`. nullopt: nothing can be in the part. An error if
+/// its ends make no sense, be the key there or not.
+Result<std::optional<RedisSortedSet::Query>> QueryOf(RedisCall& call, size_t index, const Part& part,
+                                                     std::optional<RedisSortedSet>& set) {
   const Bytes& low = part.reverse && part.by != By::kPlace ? part.to : part.from;
   const Bytes& high = part.reverse && part.by != By::kPlace ? part.from : part.to;
-  Query query = set.Everything();
+  std::optional<RedisSortedSet::Query> query;
+  Slice places = {};
   if (part.by == By::kPlace) {
-    const std::optional<int64_t> first = ParseInteger(low);
-    const std::optional<int64_t> last = ParseInteger(high);
-    if (!first || !last) return RedisNotAnInteger();
-    const Slice slice = SliceOf(*first, *last, set.size());
-    query->skip = slice.begin;
-    query->limit = slice.size();
+    ORRERY_ASSIGN_OR_RETURN(const int64_t first, RequireInteger(low));
+    ORRERY_ASSIGN_OR_RETURN(const int64_t last, RequireInteger(high));
+    ORRERY_ASSIGN_OR_RETURN(set, RedisSortedSet::Find(call, index));
+    if (set) query = set->Everything();
+    if (set) places = SliceOf(first, last, set->size());
   } else if (part.by == By::kScore) {
     ORRERY_ASSIGN_OR_RETURN(const Edge begin, ParseEdge(low));
     ORRERY_ASSIGN_OR_RETURN(const Edge end, ParseEdge(high));
-    if (begin.score > end.score) return Query();
-    query = set.Scores(begin.score, begin.without, end.score, end.without);
+    ORRERY_ASSIGN_OR_RETURN(set, RedisSortedSet::Find(call, index));
+    if (set && begin.score <= end.score) query = set->Scores(begin.score, begin.without, end.score, end.without);
   } else {
     ORRERY_ASSIGN_OR_RETURN(const MemberEdge begin, ParseMemberEdge(low));
     ORRERY_ASSIGN_OR_RETURN(const MemberEdge end, ParseMemberEdge(high));
-    if (begin.last || (!end.member && !end.last)) return Query();
-    query = set.Members(begin.member, begin.without, end.member, end.without);
+    ORRERY_ASSIGN_OR_RETURN(set, RedisSortedSet::Find(call, index));
+    const bool is_empty = begin.last || (!end.member && !end.last);
+    if (set && !is_empty) query = set->Members(begin.member, begin.without, end.member, end.without);
   }
-  if (part.by != By::kPlace) {
-    query->skip = part.skip;
-    query->limit = part.limit < 0 ? std::numeric_limits<int64_t>::max() : part.limit;
-  }
+  if (!query || query->range.end <= query->range.begin) return std::optional<RedisSortedSet::Query>();
+  query->skip = part.by == By::kPlace ? places.begin : part.skip;
+  query->limit = part.by == By::kPlace ? places.size()
+                 : part.limit < 0      ? std::numeric_limits<int64_t>::max()
+                                       : part.limit;
   query->range.reverse = part.reverse;
-  if (query->range.end <= query->range.begin) return Query();
   return query;
-}
-
-/// Of the key that is word 1. A missing one has the entries of an empty one.
-Result<std::vector<Entry>> EntriesOf(const std::optional<RedisSortedSet>& set, const Part& part) {
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisSortedSet::Query> query, QueryOf(set, part));
-  if (!query || query->skip < 0) return std::vector<Entry>();
-  return set->Entries(*query);
 }
 
 /// The words behind the two ends. `named`: BYSCORE, BYLEX and REV may stand there, too.
@@ -116,11 +93,8 @@ Status ParseOptions(const RedisCall& call, size_t first, bool named, Part* part)
     if (IsWord(call[i], "WITHSCORES")) {
       part->scores = true;
     } else if (IsWord(call[i], "LIMIT") && i + 2 < call.size()) {
-      const std::optional<int64_t> skip = ParseInteger(call[i + 1]);
-      const std::optional<int64_t> limit = ParseInteger(call[i + 2]);
-      if (!skip || !limit) return RedisNotAnInteger();
-      part->skip = *skip;
-      part->limit = *limit;
+      ORRERY_ASSIGN_OR_RETURN(part->skip, RequireInteger(call[i + 1]));
+      ORRERY_ASSIGN_OR_RETURN(part->limit, RequireInteger(call[i + 2]));
       limited = true;
       i += 2;
     } else if (named && IsWord(call[i], "BYSCORE")) {
@@ -155,8 +129,8 @@ Part PartNamed(const RedisCall& call) {
 Status Range(RedisCall& call) {
   Part part = PartNamed(call);
   ORRERY_RETURN_IF_ERROR(ParseOptions(call, 4, call.command.name == "zrange", &part));
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisSortedSet> set, Find(call, 1, part));
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisSortedSet::Query> query, QueryOf(set, part));
+  std::optional<RedisSortedSet> set;
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisSortedSet::Query> query, QueryOf(call, 1, part, set));
   if (query) return set->Tell(*query, part.scores);
   call.reply.Array(0);
   return Status::Ok();
@@ -166,8 +140,9 @@ Status StoreRange(RedisCall& call) {
   Part part{.from = call[3], .to = call[4]};
   ORRERY_RETURN_IF_ERROR(ParseOptions(call, 5, true, &part));
   if (part.scores) return RedisSyntaxError();
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisSortedSet> source, Find(call, 2, part));
-  ORRERY_ASSIGN_OR_RETURN(std::vector<Entry> entries, EntriesOf(source, part));
+  std::optional<RedisSortedSet> source;
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisSortedSet::Query> query, QueryOf(call, 2, part, source));
+  ORRERY_ASSIGN_OR_RETURN(std::vector<Entry> entries, query ? source->Entries(*query) : std::vector<Entry>());
   const TrashOnExit free_entries(call.trash(), entries);
   return StoreEntries(call, call.Place(1), entries);
 }
@@ -176,8 +151,8 @@ Status StoreRange(RedisCall& call) {
 Status CountRange(RedisCall& call) {
   Part part = PartNamed(call);
   part.by = call.command.name == "zcount" ? By::kScore : By::kMember;
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisSortedSet> set, Find(call, 1, part));
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisSortedSet::Query> query, QueryOf(set, part));
+  std::optional<RedisSortedSet> set;
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisSortedSet::Query> query, QueryOf(call, 1, part, set));
   uint64_t count = 0;
   if (query) {
     ORRERY_ASSIGN_OR_RETURN(count, set->Count(*query));
@@ -189,10 +164,10 @@ Status CountRange(RedisCall& call) {
 /// ZREMRANGEBYRANK, ZREMRANGEBYSCORE and ZREMRANGEBYLEX.
 Status RemoveRange(RedisCall& call) {
   const Part part = PartNamed(call);
-  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisSortedSet> set, Find(call, 1, part));
+  std::optional<RedisSortedSet> set;
   std::vector<Entry> removed;
   const TrashOnExit free_removed(call.trash(), removed);
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisSortedSet::Query> query, QueryOf(set, part));
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisSortedSet::Query> query, QueryOf(call, 1, part, set));
   if (query) {
     ORRERY_ASSIGN_OR_RETURN(removed, set->TakeOut(*query));
   }

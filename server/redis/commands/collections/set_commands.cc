@@ -60,10 +60,6 @@ Status IsMember(RedisCall& call) {
   return Status::Ok();
 }
 
-Status Count(RedisCall& call) {
-  return TellSize(call, RedisType::kSet);
-}
-
 void Tell(RedisCall& call, const Members& members) {
   call.reply.Set(members.size());
   for (const Bytes& member : members) call.reply.Bulk(member);
@@ -80,20 +76,14 @@ Result<Members> MembersOf(RedisCall& call, const RedisCollection& set) {
   return members;
 }
 
-Status TellMembers(RedisCall& call) {
-  return TellCollection(call, RedisType::kSet, &RespWriter::Set,
-                        [&call](const Bytes& member, const Bytes&) { call.reply.Bulk(member); });
-}
-
 Status Pop(RedisCall& call) {
   if (call.size() > 3) return RedisSyntaxError();
-  const std::optional<int64_t> count = call.size() == 3 ? ParseInteger(call[2]) : 1;
-  if (!count || *count < 0) return RedisError("ERR value is out of range, must be positive");
+  ORRERY_ASSIGN_OR_RETURN(const int64_t count, ParsePopCount(call));
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisCollection> set, RedisCollection::Find(call, 1, RedisType::kSet));
   Members popped;
   const TrashOnExit free_popped(call.trash(), popped);
   if (set) {
-    ORRERY_ASSIGN_OR_RETURN(RedisDrawnRows drawn, DrawRows(call, *set, static_cast<uint64_t>(*count), false));
+    ORRERY_ASSIGN_OR_RETURN(RedisDrawnRows drawn, DrawRows(call, *set, static_cast<uint64_t>(count), false));
     const TrashOnExit free_rows(call.trash(), drawn.rows);
     for (const KeyValue& row : drawn.rows) {
       popped.insert(set->MemberOf(row.key));
@@ -207,9 +197,8 @@ Status StoreCombined(RedisCall& call) {
 }
 
 Status CountCommon(RedisCall& call) {
-  const std::optional<int64_t> keys = ParseInteger(call[1]);
-  if (!keys || *keys <= 0) return RedisError("ERR numkeys should be greater than 0");
-  const auto end = 2 + static_cast<uint64_t>(*keys);
+  ORRERY_ASSIGN_OR_RETURN(const int64_t keys, RequireAtLeast(1, call[1], "ERR numkeys should be greater than 0"));
+  const auto end = 2 + static_cast<uint64_t>(keys);
   if (end > call.size()) return RedisError("ERR Number of keys can't be greater than number of args");
   ORRERY_ASSIGN_OR_RETURN(const int64_t limit, ParseCountLimit(call, end));
   ORRERY_ASSIGN_OR_RETURN(Members members, Combine(call, Operation::kIntersect, 2, end));
@@ -218,26 +207,21 @@ Status CountCommon(RedisCall& call) {
   return Status::Ok();
 }
 
-Status Scan(RedisCall& call) {
-  return ScanCollection(call, RedisType::kSet, 1,
-                        [&call](const Bytes& member, const Bytes&) { call.reply.Bulk(member); });
-}
-
 constexpr RedisCommand kCommands[] = {
     {"sadd", -3, kRedisWrites | kRedisRecords | kRedisMembers, Add, 1, 1, 1},
-    {"scard", 2, kRedisReads | kRedisRecords, Count, 1, 1, 1},
+    {"scard", 2, kRedisReads | kRedisRecords, TellSize, 1, 1, 1},
     {"sdiff", -2, kRedisReads, TellCombined<Operation::kSubtract>, 1, -1, 1},
     {"sdiffstore", -3, kRedisWrites, StoreCombined<Operation::kSubtract>, 1, -1, 1},
     {"sinter", -2, kRedisReads, TellCombined<Operation::kIntersect>, 1, -1, 1},
     {"sintercard", -3, kRedisReads, CountCommon, 0, 0, 0, 1},
     {"sinterstore", -3, kRedisWrites, StoreCombined<Operation::kIntersect>, 1, -1, 1},
     {"sismember", 3, kRedisReads | kRedisRecords | kRedisMembers, IsMember, 1, 1, 1},
-    {"smembers", 2, kRedisReads, TellMembers, 1, 1, 1},
+    {"smembers", 2, kRedisReads, TellCollection, 1, 1, 1},
     {"smismember", -3, kRedisReads | kRedisRecords | kRedisMembers, IsMember, 1, 1, 1},
     {"smove", 4, kRedisWrites, Move, 1, 2, 1},
     {"spop", -2, kRedisWrites, Pop, 1, 1, 1},
     {"srem", -3, kRedisWrites | kRedisRecords | kRedisMembers, Remove, 1, 1, 1},
-    {"sscan", -3, kRedisReads, Scan, 1, 1, 1},
+    {"sscan", -3, kRedisReads, ScanCollection, 1, 1, 1},
     {"sunion", -2, kRedisReads, TellCombined<Operation::kUnite>, 1, -1, 1},
     {"sunionstore", -3, kRedisWrites, StoreCombined<Operation::kUnite>, 1, -1, 1},
 };

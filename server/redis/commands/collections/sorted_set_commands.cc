@@ -12,11 +12,7 @@ namespace {
 using Entry = RedisSortedSet::Entry;
 
 /// What stands between ZADD's key and its scores.
-struct AddOptions {
-  bool only_new = false;
-  bool only_old = false;
-  bool greater = false;
-  bool less = false;
+struct AddOptions : RedisCondition {
   bool changed = false;
   bool increments = false;
   size_t first = 2;  ///< The first score.
@@ -30,14 +26,14 @@ struct AddOptions {
 
 Result<AddOptions> ParseAddOptions(const RedisCall& call) {
   AddOptions options;
-  const std::pair<std::string_view, bool*> flags[] = {{"NX", &options.only_new}, {"XX", &options.only_old},
-                                                      {"GT", &options.greater},  {"LT", &options.less},
-                                                      {"CH", &options.changed},  {"INCR", &options.increments}};
   for (; options.first < call.size(); ++options.first) {
-    const auto* flag = std::find_if(std::begin(flags), std::end(flags),
-                                    [&](const auto& known) { return IsWord(call[options.first], known.first); });
-    if (flag == std::end(flags)) break;
-    *flag->second = true;
+    if (IsWord(call[options.first], "CH")) {
+      options.changed = true;
+    } else if (IsWord(call[options.first], "INCR")) {
+      options.increments = true;
+    } else if (!options.Add(call[options.first])) {
+      break;
+    }
   }
   const size_t words = call.size() - options.first;
   if (words == 0 || words % 2 != 0) return RedisSyntaxError();
@@ -87,7 +83,9 @@ Status AddMany(RedisCall& call) {
 }
 
 Status IncrementBy(RedisCall& call) {
-  return Add(call, {.increments = true});
+  AddOptions options;
+  options.increments = true;
+  return Add(call, options);
 }
 
 Status Remove(RedisCall& call) {
@@ -115,10 +113,6 @@ Status Scores(RedisCall& call) {
     score ? call.reply.Double(*score) : call.reply.Null();
   }
   return Status::Ok();
-}
-
-Status Count(RedisCall& call) {
-  return TellSize(call, RedisType::kSortedSet);
 }
 
 /// ZRANK and ZREVRANK.
@@ -155,13 +149,12 @@ Result<std::vector<Entry>> TakeOff(RedisSortedSet& set, bool lowest, int64_t cou
 /// ZPOPMIN and ZPOPMAX.
 Status Pop(RedisCall& call) {
   if (call.size() > 3) return RedisSyntaxError();
-  const std::optional<int64_t> count = call.size() == 3 ? ParseInteger(call[2]) : 1;
-  if (!count || *count < 0) return RedisError("ERR value is out of range, must be positive");
+  ORRERY_ASSIGN_OR_RETURN(const int64_t count, ParsePopCount(call));
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisSortedSet> set, RedisSortedSet::Find(call, 1));
   std::vector<Entry> popped;
   const TrashOnExit free_popped(call.trash(), popped);
   if (set) {
-    ORRERY_ASSIGN_OR_RETURN(popped, TakeOff(*set, call.command.name == "zpopmin", *count));
+    ORRERY_ASSIGN_OR_RETURN(popped, TakeOff(*set, call.command.name == "zpopmin", count));
   }
   if (call.size() == 3 || popped.empty()) {
     TellEntries(call.reply, popped, true);
@@ -173,25 +166,7 @@ Status Pop(RedisCall& call) {
   return Status::Ok();
 }
 
-/// BZPOPMIN and BZPOPMAX: from the first set that has something.
-Status PopFirst(RedisCall& call) {
-  ORRERY_ASSIGN_OR_RETURN(const Duration patience, ParseTimeout(call.words.back()));
-  for (size_t i = 1; i + 1 < call.size(); ++i) {
-    ORRERY_ASSIGN_OR_RETURN(std::optional<RedisSortedSet> set, RedisSortedSet::Find(call, i));
-    if (!set) continue;
-    ORRERY_ASSIGN_OR_RETURN(const std::vector<Entry> popped, TakeOff(*set, call.command.name == "bzpopmin", 1));
-    call.reply.Array(3);
-    call.reply.Bulk(call[i]);
-    call.reply.Bulk(popped.front().member);
-    call.reply.Double(popped.front().score);
-    return Status::Ok();
-  }
-  call.reply.NullArray();
-  call.waits = patience;
-  return Status::Ok();
-}
-
-/// ZMPOP and BZMPOP: several from the first set that has something.
+/// BZPOPMIN, BZPOPMAX, ZMPOP and BZMPOP: from the first set that has something.
 Status PopMany(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const RedisPopMany asked, ParsePopMany(call, "MIN", "MAX"));
   for (size_t i = asked.keys.begin; i < asked.keys.end; ++i) {
@@ -199,11 +174,11 @@ Status PopMany(RedisCall& call) {
     if (!set) continue;
     ORRERY_ASSIGN_OR_RETURN(std::vector<Entry> popped, TakeOff(*set, asked.lowest, asked.count));
     const TrashOnExit free_popped(call.trash(), popped);
-    call.reply.Array(2);
+    call.reply.Array(asked.is_counted ? 2 : 3);
     call.reply.Bulk(call[i]);
-    call.reply.Array(popped.size());
+    if (asked.is_counted) call.reply.Array(popped.size());
     for (const Entry& entry : popped) {
-      call.reply.Array(2);
+      if (asked.is_counted) call.reply.Array(2);
       call.reply.Bulk(entry.member);
       call.reply.Double(entry.score);
     }
@@ -214,22 +189,15 @@ Status PopMany(RedisCall& call) {
   return Status::Ok();
 }
 
-Status Scan(RedisCall& call) {
-  return ScanCollection(call, RedisType::kSortedSet, 2, [&call](const Bytes& member, const Bytes& score) {
-    call.reply.Bulk(member);
-    call.reply.Bulk(FormatDouble(ScoreOf(score)));
-  });
-}
-
 constexpr uint32_t kPushes = kRedisWrites | kRedisPushes;
 constexpr uint32_t kWaits = kRedisWrites | kRedisBlocks | kRedisAwaitsSortedSet;
 
 constexpr RedisCommand kCommands[] = {
     {"bzmpop", -5, kWaits, PopMany, 0, 0, 0, 2},
-    {"bzpopmax", -3, kWaits, PopFirst, 1, -2, 1},
-    {"bzpopmin", -3, kWaits, PopFirst, 1, -2, 1},
+    {"bzpopmax", -3, kWaits, PopMany, 1, -2, 1},
+    {"bzpopmin", -3, kWaits, PopMany, 1, -2, 1},
     {"zadd", -4, kPushes | kRedisRecords | kRedisScorePairs, AddMany, 1, 1, 1},
-    {"zcard", 2, kRedisReads | kRedisRecords, Count, 1, 1, 1},
+    {"zcard", 2, kRedisReads | kRedisRecords, TellSize, 1, 1, 1},
     {"zincrby", 4, kPushes | kRedisRecords | kRedisScorePairs, IncrementBy, 1, 1, 1},
     {"zmscore", -3, kRedisReads | kRedisRecords | kRedisMembers, Scores, 1, 1, 1},
     {"zmpop", -4, kRedisWrites, PopMany, 0, 0, 0, 1},
@@ -238,7 +206,7 @@ constexpr RedisCommand kCommands[] = {
     {"zrank", -3, kRedisReads, Rank, 1, 1, 1},
     {"zrem", -3, kRedisWrites | kRedisRecords | kRedisMembers, Remove, 1, 1, 1},
     {"zrevrank", -3, kRedisReads, Rank, 1, 1, 1},
-    {"zscan", -3, kRedisReads, Scan, 1, 1, 1},
+    {"zscan", -3, kRedisReads, ScanCollection, 1, 1, 1},
     {"zscore", 3, kRedisReads | kRedisRecords | kRedisMembers, Scores, 1, 1, 1},
 };
 

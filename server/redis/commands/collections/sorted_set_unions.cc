@@ -41,14 +41,13 @@ Result<Aggregate> ParseAggregate(ByteView word) {
 
 /// `counted_at`: the word that says how many keys there are.
 Result<Options> ParseKeys(const RedisCall& call, size_t counted_at) {
-  const std::optional<int64_t> count = ParseInteger(call[counted_at]);
-  if (!count) return RedisNotAnInteger();
-  if (*count < 1) {
+  ORRERY_ASSIGN_OR_RETURN(const int64_t count, RequireInteger(call[counted_at]));
+  if (count < 1) {
     return RedisError("ERR at least 1 input key is needed for '" + Bytes(call.command.name) + "' command");
   }
   Options options;
   ORRERY_ASSIGN_OR_RETURN(options.keys, ParseKeyWords(call, counted_at));
-  options.weights.assign(static_cast<size_t>(*count), 1);
+  options.weights.assign(static_cast<size_t>(count), 1);
   return options;
 }
 

@@ -197,11 +197,10 @@ Result<RestoreOptions> ParseRestoreOptions(const RedisCall& call) {
       options.is_absolute = true;
     } else if ((is_frequency || IsWord(call[i], "IDLETIME")) && i + 1 < call.size() && by_frequency != !is_frequency) {
       by_frequency = is_frequency;
-      const std::optional<int64_t> number = ParseInteger(call[++i]);
-      if (!number) return RedisNotAnInteger();
-      if (is_frequency && (*number < 0 || *number > 255))
+      ORRERY_ASSIGN_OR_RETURN(const int64_t number, RequireInteger(call[++i]));
+      if (is_frequency && (number < 0 || number > 255))
         return RedisError("ERR Invalid FREQ value, must be >= 0 and <= 255");
-      if (*number < 0) return RedisError("ERR Invalid IDLETIME value, must be >= 0");
+      if (number < 0) return RedisError("ERR Invalid IDLETIME value, must be >= 0");
     } else {
       return RedisSyntaxError();
     }
@@ -218,16 +217,13 @@ Status RestoreKey(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const uint64_t expires_ms,
                           call[2] == "0" ? uint64_t{0} : ParseMoment(call, {.absolute = options.is_absolute}, call[2]));
   ORRERY_ASSIGN_OR_RETURN(RdbReader in, RdbReader::Open(call[3], call.transaction));
-  ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, call.transaction.NowMs());
   if (old) ORRERY_RETURN_IF_ERROR(call.transaction.Remove(place, *old));
   ORRERY_RETURN_IF_ERROR(RestoreValue(call, in));
   if (!in.ok() || !in.AtEnd()) return RedisBadPayload();
   call.reply.Ok();
   if (expires_ms == 0) return Status::Ok();
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> made, call.transaction.Find(place));
-  if (!made) return Status::Ok();  // All fields of a hash had expired.
-  made->expires_ms = expires_ms;
-  return expires_ms > now_ms ? call.transaction.Put(place, *made) : call.transaction.Remove(place, *made);
+  return made ? call.SetExpiry(*made, expires_ms) : Status::Ok();  // All fields of a hash may have expired.
 }
 
 constexpr RedisCommand kRestoreCommands[] = {{"restore", -4, kRedisWrites | kRedisPushes, RestoreKey, 1, 1, 1}};

@@ -12,15 +12,13 @@ namespace {
 Status AddPlaces(RedisCall& call) {
   RespCommand words = {"zadd", call[1]};
   const TrashOnExit free_words(call.trash(), words);
-  bool only_new = false;
-  bool only_old = false;
+  RedisCondition condition;
   size_t at = 2;
   for (; at < call.size() && (IsWord(call[at], "NX") || IsWord(call[at], "XX") || IsWord(call[at], "CH")); ++at) {
-    only_new |= IsWord(call[at], "NX");
-    only_old |= IsWord(call[at], "XX");
+    condition.Add(call[at]);
     PushInSlices(words, call[at]);
   }
-  if ((call.size() - at) % 3 != 0 || (only_new && only_old)) return RedisSyntaxError();
+  if ((call.size() - at) % 3 != 0 || (condition.only_new && condition.only_old)) return RedisSyntaxError();
   ORRERY_RETURN_IF_ERROR(call.transaction.Hold(BytesOf(call.words)));
   for (; at < call.size(); at += 3) {
     ORRERY_ASSIGN_OR_RETURN(const GeoPoint point, ParseGeoPoint(call, at));

@@ -122,10 +122,9 @@ class GeoSearchParser {
   }
 
   Status TakeCount() {
-    const std::optional<int64_t> count = ParseInteger(call_[next_++]);
-    if (!count) return RedisNotAnInteger();
-    if (*count <= 0) return RedisError("ERR COUNT must be > 0");
-    search_.count = static_cast<size_t>(*count);
+    ORRERY_ASSIGN_OR_RETURN(const int64_t count, RequireInteger(call_[next_++]));
+    if (count <= 0) return RedisError("ERR COUNT must be > 0");
+    search_.count = static_cast<size_t>(count);
     return Status::Ok();
   }
 

@@ -19,10 +19,9 @@ Result<GroupOptions> ParseGroupOptions(const RedisCall& call) {
     if (IsWord(call[at], "MKSTREAM") && IsWord(call[1], "CREATE")) {
       options.makes_stream = true;
     } else if (IsWord(call[at], "ENTRIESREAD") && at + 1 < call.size()) {
-      const std::optional<int64_t> read = ParseInteger(call[++at]);
-      if (!read) return RedisNotAnInteger();
-      if (*read < -1) return RedisError("ERR value for ENTRIESREAD must be positive or -1");
-      options.entries_read = *read < 0 ? std::nullopt : std::optional<uint64_t>(*read);
+      ORRERY_ASSIGN_OR_RETURN(const int64_t read, RequireInteger(call[++at]));
+      if (read < -1) return RedisError("ERR value for ENTRIESREAD must be positive or -1");
+      options.entries_read = read < 0 ? std::nullopt : std::optional<uint64_t>(read);
     } else {
       return RedisBadSubcommand(call);
     }

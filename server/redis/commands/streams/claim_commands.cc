@@ -100,11 +100,7 @@ Status ParseClaimOptions(const RedisCall& call, size_t at, ClaimOptions& options
 
 /// `stream` receives the stream of the group.
 Result<RedisGroup> GroupOfClaim(RedisCall& call, std::optional<RedisStream>& stream) {
-  ORRERY_ASSIGN_OR_RETURN(stream, RedisStream::Find(call, 1));
-  std::optional<RedisGroup> group;
-  if (stream) {
-    ORRERY_ASSIGN_OR_RETURN(group, RedisGroup::Find(*stream, call[2], &call[3]));
-  }
+  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisGroup> group, RedisGroup::Find(call, 1, stream, call[2], &call[3]));
   if (!group) return RedisError(RedisNoGroupText(call[1], call[2]));
   return *std::move(group);
 }

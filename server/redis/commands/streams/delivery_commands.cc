@@ -109,11 +109,9 @@ Status RunXreadgroup(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const RedisStreamRead options, ParseStreamRead(call));
   RedisReplyItems streams(call.reply);
   for (size_t key = options.keys; key < options.keys + options.key_count && !streams.full(); ++key) {
-    ORRERY_ASSIGN_OR_RETURN(std::optional<RedisStream> stream, RedisStream::Find(call, key));
-    std::optional<RedisGroup> group;
-    if (stream) {
-      ORRERY_ASSIGN_OR_RETURN(group, RedisGroup::Find(*stream, call[options.group], &call[options.group + 1]));
-    }
+    std::optional<RedisStream> stream;
+    ORRERY_ASSIGN_OR_RETURN(std::optional<RedisGroup> group,
+                            RedisGroup::Find(call, key, stream, call[options.group], &call[options.group + 1]));
     if (!group) return MissingGroupOfRead(call, call[key], call[options.group], stream.has_value());
     ORRERY_ASSIGN_OR_RETURN(const RedisStreamId after, ParseGroupReadId(call[key + options.key_count]));
     const GroupRead read{.call = call, .options = options, .key = call[key], .stream = *stream, .group = *group};
@@ -123,11 +121,8 @@ Status RunXreadgroup(RedisCall& call) {
 }
 
 Status RunXack(RedisCall& call) {
-  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisStream> stream, RedisStream::Find(call, 1));
-  std::optional<RedisGroup> group;
-  if (stream) {
-    ORRERY_ASSIGN_OR_RETURN(group, RedisGroup::Find(*stream, call[2]));
-  }
+  std::optional<RedisStream> stream;
+  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisGroup> group, RedisGroup::Find(call, 1, stream, call[2]));
   size_t acknowledged = 0;
   for (size_t at = 3; group && at < call.size();) {
     std::vector<RedisStreamId> ids;

@@ -80,6 +80,12 @@ Result<std::optional<RedisGroup>> RedisGroup::Find(RedisStream& stream, const By
   return std::optional(std::move(group));
 }
 
+Result<std::optional<RedisGroup>> RedisGroup::Find(RedisCall& call, size_t key, std::optional<RedisStream>& stream,
+                                                   const Bytes& name, const Bytes* expected) {
+  ORRERY_ASSIGN_OR_RETURN(stream, RedisStream::Find(call, key));
+  return stream ? Find(*stream, name, expected) : std::optional<RedisGroup>();
+}
+
 Result<std::vector<RedisGroup>> RedisGroup::All(RedisStream& stream) {
   const Bytes prefix = stream.StateRow(Bytes(1, kGroupRow));
   ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> rows, stream.transaction().Scan(RangeOfPrefix(prefix)));

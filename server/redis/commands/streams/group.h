@@ -39,6 +39,9 @@ class RedisGroup {
   /// nullopt: there is none. The consumer `expected`, if any, is read ahead.
   static Result<std::optional<RedisGroup>> Find(RedisStream& stream, const Bytes& name,
                                                 const Bytes* expected = nullptr);
+  /// The same for the key that is word `key`, which may not exist. `stream` receives it.
+  static Result<std::optional<RedisGroup>> Find(RedisCall& call, size_t key, std::optional<RedisStream>& stream,
+                                                const Bytes& name, const Bytes* expected = nullptr);
   /// By name.
   static Result<std::vector<RedisGroup>> All(RedisStream& stream);
   /// A new one, which Save() stores.

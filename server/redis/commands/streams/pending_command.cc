@@ -23,15 +23,12 @@ Result<PendingFilter> ParsePendingFilter(const RedisCall& call) {
   PendingFilter filter;
   size_t at = 3;
   if (IsWord(call[at], "IDLE")) {
-    const std::optional<int64_t> idle_ms = ParseInteger(call[at + 1]);
-    if (!idle_ms) return RedisNotAnInteger();
+    ORRERY_ASSIGN_OR_RETURN(const int64_t idle_ms, RequireInteger(call[at + 1]));
     if (call.size() < 8) return RedisSyntaxError();
-    filter.idle_min_ms = std::max<int64_t>(*idle_ms, 0);
+    filter.idle_min_ms = std::max<int64_t>(idle_ms, 0);
     at += 2;
   }
-  const std::optional<int64_t> count = ParseInteger(call[at + 2]);
-  if (!count) return RedisNotAnInteger();
-  filter.count = *count;
+  ORRERY_ASSIGN_OR_RETURN(filter.count, RequireInteger(call[at + 2]));
   ORRERY_ASSIGN_OR_RETURN(filter.range.first, ParseStreamRangeEnd(call[at], false));
   ORRERY_ASSIGN_OR_RETURN(filter.range.last, ParseStreamRangeEnd(call[at + 1], true));
   if (at + 3 < call.size()) filter.consumer = &call[at + 3];
@@ -98,11 +95,9 @@ Status RunXpending(RedisCall& call) {
   if (call.size() > 3) {
     ORRERY_ASSIGN_OR_RETURN(filter, ParsePendingFilter(call));
   }
-  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisStream> stream, RedisStream::Find(call, 1));
-  std::optional<RedisGroup> group;
-  if (stream) {
-    ORRERY_ASSIGN_OR_RETURN(group, RedisGroup::Find(*stream, call[2], filter ? filter->consumer : nullptr));
-  }
+  std::optional<RedisStream> stream;
+  ORRERY_ASSIGN_OR_RETURN(std::optional<RedisGroup> group,
+                          RedisGroup::Find(call, 1, stream, call[2], filter ? filter->consumer : nullptr));
   if (!group) return RedisError(RedisNoGroupText(call[1], call[2]));
   return filter ? ReplyPendingEntries(call, *group, *filter) : ReplyPendingSummary(call, *group);
 }

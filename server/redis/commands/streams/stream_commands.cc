@@ -1,9 +1,11 @@
 #include <algorithm>
 
 #include "server/redis/commands/arguments.h"
+#include "server/redis/commands/collections/collection.h"
+#include "server/redis/commands/streams/group_commands.h"
 #include "server/redis/commands/streams/stream_reads.h"
 
-// Streams: entries with ids that grow. Consumer groups are in groups/.
+// Streams: entries with ids that grow. The commands of consumer groups have files of their own.
 
 namespace orrery {
 namespace {
@@ -36,10 +38,9 @@ Status ParseThreshold(const RedisCall& call, StreamOptions& options) {
     ORRERY_ASSIGN_OR_RETURN(options.rest.oldest, ParseStreamId(call[at]));
     return Status::Ok();
   }
-  const std::optional<int64_t> size = ParseInteger(call[at]);
-  if (!size) return RedisNotAnInteger();
-  if (*size < 0) return RedisError("ERR The MAXLEN argument must be >= 0.");
-  options.rest.size_max = static_cast<uint64_t>(*size);
+  ORRERY_ASSIGN_OR_RETURN(const int64_t size, RequireInteger(call[at]));
+  if (size < 0) return RedisError("ERR The MAXLEN argument must be >= 0.");
+  options.rest.size_max = static_cast<uint64_t>(size);
   return Status::Ok();
 }
 
@@ -51,8 +52,7 @@ Result<StreamOptions> ParseStreamOptions(const RedisCall& call) {
     if (has_value && (IsWord(call[at], "MAXLEN") || IsWord(call[at], "MINID"))) {
       ORRERY_RETURN_IF_ERROR(ParseThreshold(call, options));
     } else if (has_value && IsWord(call[at], "LIMIT")) {
-      options.limit = ParseInteger(call[++at]);
-      if (!options.limit) return RedisNotAnInteger();
+      ORRERY_ASSIGN_OR_RETURN(options.limit, RequireInteger(call[++at]));
       if (*options.limit < 0) return RedisError("ERR The LIMIT argument must be >= 0.");
     } else if (call.command.name == "xadd" && IsWord(call[at], "NOMKSTREAM")) {
       options.only_old = true;
@@ -151,12 +151,6 @@ Status TrimAlone(RedisCall& call) {
   return trimmed == 0 ? Status::Ok() : stream->Save();
 }
 
-Status Length(RedisCall& call) {
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisStream> stream, RedisStream::Find(call, 1));
-  call.reply.Integer(stream ? static_cast<int64_t>(stream->size()) : 0);
-  return Status::Ok();
-}
-
 Status Delete(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisStream> stream, RedisStream::Find(call, 1));
   int64_t deleted = 0;
@@ -182,10 +176,9 @@ Result<StreamReset> ParseStreamReset(const RedisCall& call) {
   for (size_t at = 3; at < call.size(); at += 2) {
     if (at + 1 == call.size()) return RedisSyntaxError();
     if (IsWord(call[at], "ENTRIESADDED")) {
-      const std::optional<int64_t> added = ParseInteger(call[at + 1]);
-      if (!added) return RedisNotAnInteger();
-      if (*added < 0) return RedisError("ERR entries_added must be positive");
-      reset.added = static_cast<uint64_t>(*added);
+      ORRERY_ASSIGN_OR_RETURN(const int64_t added, RequireInteger(call[at + 1]));
+      if (added < 0) return RedisError("ERR entries_added must be positive");
+      reset.added = static_cast<uint64_t>(added);
     } else if (IsWord(call[at], "MAXDELETEDID")) {
       ORRERY_ASSIGN_OR_RETURN(reset.max_deleted, ParseStreamId(call[at + 1]));
       if (reset.last < reset.max_deleted) {
@@ -226,8 +219,7 @@ Status Range(RedisCall& call) {
   std::optional<int64_t> count;
   for (size_t at = 4; at < call.size(); at += 2) {
     if (at + 1 == call.size() || !IsWord(call[at], "COUNT")) return RedisSyntaxError();
-    count = ParseInteger(call[at + 1]);
-    if (!count) return RedisNotAnInteger();
+    ORRERY_ASSIGN_OR_RETURN(count, RequireInteger(call[at + 1]));
   }
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisStream> stream, RedisStream::Find(call, 1));
   std::vector<RedisStream::Entry> entries;
@@ -279,11 +271,18 @@ Status Read(RedisCall& call) {
 }
 
 constexpr RedisCommand kCommands[] = {
+    {"xack", -4, kRedisWrites, RunXack, 1, 1, 1},
     {"xadd", -5, kRedisWrites | kRedisPushes, Add, 1, 1, 1},
+    {"xautoclaim", -6, kRedisWrites, RunXautoclaim, 1, 1, 1},
+    {"xclaim", -6, kRedisWrites, RunXclaim, 1, 1, 1},
     {"xdel", -3, kRedisWrites, Delete, 1, 1, 1},
-    {"xlen", 2, kRedisReads, Length, 1, 1, 1},
+    {"xgroup", -2, kRedisWrites, RunXgroup, 2, 2, 1},
+    {"xinfo", -2, kRedisReads, RunXinfo, 2, 2, 1},
+    {"xlen", 2, kRedisReads, TellSize, 1, 1, 1},
+    {"xpending", -3, kRedisReads, RunXpending, 1, 1, 1},
     {"xrange", -4, kRedisReads, Range, 1, 1, 1},
     {"xread", -4, kRedisReads | kRedisBlocks | kRedisAwaitsStream, Read, 0, 0, 0, 0, "STREAMS"},
+    {"xreadgroup", -7, kRedisWrites | kRedisBlocks | kRedisAwaitsStream, RunXreadgroup, 0, 0, 0, 0, "STREAMS"},
     {"xrevrange", -4, kRedisReads, Range, 1, 1, 1},
     {"xsetid", -3, kRedisWrites, SetLastId, 1, 1, 1},
     {"xtrim", -4, kRedisWrites, TrimAlone, 1, 1, 1},

@@ -1,18 +1,12 @@
 #include "server/redis/commands/streams/stream_ids.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "server/redis/commands/arguments.h"
 #include "server/redis/commands/command.h"
 
 namespace orrery {
 namespace {
-
-std::optional<uint64_t> ParseIdPart(ByteView text) {
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size() ? std::optional(number) : std::nullopt;
-}
 
 Status InvalidStreamId() {
   return RedisError("ERR Invalid stream ID specified as stream command argument");
@@ -33,8 +27,8 @@ Result<RedisStreamId> ParseStreamId(ByteView text, uint64_t sequence) {
   if (text.size() > kTextBytesMax) return InvalidStreamId();
   YieldAfterWork();
   const size_t dash = text.find('-');
-  const std::optional<uint64_t> ms = ParseIdPart(text.substr(0, dash));
-  const std::optional<uint64_t> behind = dash == ByteView::npos ? sequence : ParseIdPart(text.substr(dash + 1));
+  const std::optional<uint64_t> ms = ParseUnsigned(text.substr(0, dash));
+  const std::optional<uint64_t> behind = dash == ByteView::npos ? sequence : ParseUnsigned(text.substr(dash + 1));
   if (!ms || !behind) return InvalidStreamId();
   return RedisStreamId{.ms = *ms, .sequence = *behind};
 }

@@ -11,14 +11,6 @@ Status OnlyForGroups(const std::string& option) {
   return RedisError("ERR The " + option + " option is only supported by XREADGROUP. You called XREAD instead.");
 }
 
-Result<Duration> ParseBlockMs(ByteView text) {
-  const std::optional<int64_t> ms = ParseInteger(text);
-  if (!ms) return RedisError("ERR timeout is not an integer or out of range");
-  if (*ms < 0) return RedisError("ERR timeout is negative");
-  // Nanoseconds cannot hold more than 292 years, which is as good as for ever.
-  return Duration(milliseconds(std::min<int64_t>(*ms, Duration::max() / milliseconds(1))));
-}
-
 }  // namespace
 
 Result<RedisStreamRead> ParseStreamRead(const RedisCall& call) {
@@ -27,11 +19,10 @@ Result<RedisStreamRead> ParseStreamRead(const RedisCall& call) {
   for (size_t at = 1; at < call.size() && read.keys == 0; ++at) {
     const size_t following = call.size() - at - 1;
     if (following > 0 && IsWord(call[at], "COUNT")) {
-      const std::optional<int64_t> count = ParseInteger(call[++at]);
-      if (!count) return RedisNotAnInteger();
-      read.count = *count > 0 ? static_cast<uint32_t>(std::min<int64_t>(*count, UINT32_MAX)) : UINT32_MAX;
+      ORRERY_ASSIGN_OR_RETURN(const int64_t count, RequireInteger(call[++at]));
+      read.count = count > 0 ? static_cast<uint32_t>(std::min<int64_t>(count, UINT32_MAX)) : UINT32_MAX;
     } else if (following > 0 && IsWord(call[at], "BLOCK")) {
-      ORRERY_ASSIGN_OR_RETURN(read.patience, ParseBlockMs(call[++at]));
+      ORRERY_ASSIGN_OR_RETURN(read.patience, ParseTimeoutMs(call[++at]));
     } else if (following > 0 && IsWord(call[at], "STREAMS")) {
       if (following % 2 != 0) {
         return RedisError("ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.");

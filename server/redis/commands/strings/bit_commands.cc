@@ -84,9 +84,7 @@ Result<BitRange> ParseBitRange(const RedisCall& call, size_t at) {
     if (!range.in_bits && !IsWord(call[at + 2], "BYTE")) return RedisSyntaxError();
   }
   for (size_t i = at; i < std::min(call.size(), at + 2); ++i) {
-    const std::optional<int64_t> index = ParseInteger(call[i]);
-    if (!index) return RedisNotAnInteger();
-    (i == at ? range.first : range.last) = *index;
+    ORRERY_ASSIGN_OR_RETURN((i == at ? range.first : range.last), RequireInteger(call[i]));
   }
   return range;
 }
@@ -107,9 +105,8 @@ Status Count(RedisCall& call) {
 
 /// BITPOS.
 Status Locate(RedisCall& call) {
-  const std::optional<int64_t> wanted = ParseInteger(call[2]);
-  if (!wanted) return RedisNotAnInteger();
-  if (*wanted != 0 && *wanted != 1) return RedisError("ERR The bit argument must be 1 or 0.");
+  ORRERY_ASSIGN_OR_RETURN(const int64_t wanted, RequireInteger(call[2]));
+  if (wanted != 0 && wanted != 1) return RedisError("ERR The bit argument must be 1 or 0.");
   ORRERY_ASSIGN_OR_RETURN(BitRange range, ParseBitRange(call, 3));
   ORRERY_ASSIGN_OR_RETURN(const RedisString string, RedisString::Find(call, 1));
   if (range.first < 0 && range.last < 0) {
@@ -119,10 +116,10 @@ Status Locate(RedisCall& call) {
     range.last = std::max(range.last, -units);
   }
   const Slice slice = range.In(string);
-  int64_t found = string.exists() || *wanted == 1 ? -1 : 0;
-  if (*wanted == 0 && call.size() <= 4 && slice.size() > 0) found = slice.end;  // Without an end, zeros follow.
+  int64_t found = string.exists() || wanted == 1 ? -1 : 0;
+  if (wanted == 0 && call.size() <= 4 && slice.size() > 0) found = slice.end;  // Without an end, zeros follow.
   ORRERY_RETURN_IF_ERROR(VisitBits(string, slice, [&](uint64_t first, ByteView piece, uint64_t begin, uint64_t end) {
-    const uint64_t at = FindBit(piece, begin, end, *wanted == 1);
+    const uint64_t at = FindBit(piece, begin, end, wanted == 1);
     if (at < end) found = static_cast<int64_t>(first + at);
     return at == end;
   }));

@@ -77,9 +77,7 @@ Result<std::vector<Order>> ParseOrders(const RedisCall& call) {
     ORRERY_ASSIGN_OR_RETURN(order.field, ParseField(call[i + 1], call[i + 2]));
     i += 3;
     if (order.kind != Order::Kind::kGet) {
-      const std::optional<int64_t> number = ParseInteger(call[i++]);
-      if (!number) return RedisNotAnInteger();
-      order.number = *number;
+      ORRERY_ASSIGN_OR_RETURN(order.number, RequireInteger(call[i++]));
     }
     PushInSlices(orders, order);
   }

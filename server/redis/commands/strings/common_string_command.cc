@@ -26,9 +26,7 @@ Result<Options> ParseOptions(const RedisCall& call) {
     } else if (IsWord(call[i], "WITHMATCHLEN")) {
       options.lengths = true;
     } else if (IsWord(call[i], "MINMATCHLEN") && i + 1 < call.size()) {
-      const std::optional<int64_t> length = ParseInteger(call[++i]);
-      if (!length) return RedisNotAnInteger();
-      options.length_min = *length;
+      ORRERY_ASSIGN_OR_RETURN(options.length_min, RequireInteger(call[++i]));
     } else {
       return RedisSyntaxError();
     }

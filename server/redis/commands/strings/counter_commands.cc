@@ -11,39 +11,19 @@
 namespace orrery {
 namespace {
 
-Status Add(RedisCall& call, int64_t change) {
+/// INCR, DECR, INCRBY and DECRBY.
+Status Add(RedisCall& call) {
+  ORRERY_ASSIGN_OR_RETURN(const int64_t change, call.size() == 3 ? RequireInteger(call[2]) : Result<int64_t>(1));
+  const bool subtracts = call.command.name.starts_with("decr");
+  if (subtracts && change == std::numeric_limits<int64_t>::min()) return RedisError("ERR decrement would overflow");
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> old, call.Find(1, RedisType::kString));
   RedisRecord record = std::move(old).value_or(RedisRecord{.value = "0"});
-  const std::optional<int64_t> number = ParseInteger(record.value);
-  if (!number) return RedisNotAnInteger();
-  int64_t sum = 0;
-  if (__builtin_add_overflow(*number, change, &sum)) {
-    return RedisError("ERR increment or decrement would overflow");
-  }
+  ORRERY_ASSIGN_OR_RETURN(const int64_t number, RequireInteger(record.value));
+  ORRERY_ASSIGN_OR_RETURN(const int64_t sum, AddIntegers(number, subtracts ? -change : change));
   record.value = std::to_string(sum);
   ORRERY_RETURN_IF_ERROR(call.PutString(call.Place(1), record));
   call.reply.Integer(sum);
   return Status::Ok();
-}
-
-Status Increment(RedisCall& call) {
-  return Add(call, 1);
-}
-
-Status Decrement(RedisCall& call) {
-  return Add(call, -1);
-}
-
-Status IncrementBy(RedisCall& call) {
-  const std::optional<int64_t> change = ParseInteger(call[2]);
-  return change ? Add(call, *change) : RedisNotAnInteger();
-}
-
-Status DecrementBy(RedisCall& call) {
-  const std::optional<int64_t> change = ParseInteger(call[2]);
-  if (!change) return RedisNotAnInteger();
-  if (*change == std::numeric_limits<int64_t>::min()) return RedisError("ERR decrement would overflow");
-  return Add(call, -*change);
 }
 
 Status IncrementByFloat(RedisCall& call) {
@@ -56,10 +36,10 @@ Status IncrementByFloat(RedisCall& call) {
 }
 
 constexpr RedisCommand kCommands[] = {
-    {"decr", 2, kRedisWrites | kRedisRecords, Decrement, 1, 1, 1},
-    {"decrby", 3, kRedisWrites | kRedisRecords, DecrementBy, 1, 1, 1},
-    {"incr", 2, kRedisWrites | kRedisRecords, Increment, 1, 1, 1},
-    {"incrby", 3, kRedisWrites | kRedisRecords, IncrementBy, 1, 1, 1},
+    {"decr", 2, kRedisWrites | kRedisRecords, Add, 1, 1, 1},
+    {"decrby", 3, kRedisWrites | kRedisRecords, Add, 1, 1, 1},
+    {"incr", 2, kRedisWrites | kRedisRecords, Add, 1, 1, 1},
+    {"incrby", 3, kRedisWrites | kRedisRecords, Add, 1, 1, 1},
     {"incrbyfloat", 3, kRedisWrites | kRedisRecords, IncrementByFloat, 1, 1, 1},
 };
 

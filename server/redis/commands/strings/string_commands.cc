@@ -24,6 +24,11 @@ struct SetOptions {
   std::optional<uint64_t> expires_ms;
 };
 
+/// Unlike EXPIRE, the commands for strings refuse a number below 1.
+Result<uint64_t> ParsePositiveMoment(RedisCall& call, const RedisMoment& moment, ByteView text) {
+  return ParseInteger(text).value_or(1) > 0 ? ParseMoment(call, moment, text) : RedisBadExpiry(call.command);
+}
+
 /// `for_set`: else GETEX.
 Result<SetOptions> ParseSetOptions(RedisCall& call, size_t from, bool for_set) {
   SetOptions options;
@@ -32,12 +37,8 @@ Result<SetOptions> ParseSetOptions(RedisCall& call, size_t from, bool for_set) {
     const std::optional<RedisMoment> moment = RedisMoment::Named(word);
     const bool has_expiry = options.expires_ms || options.keeps_expiry || options.persists;
     if (moment && !has_expiry && i + 1 < call.size()) {
-      const Bytes& count = call[++i];
-      ORRERY_ASSIGN_OR_RETURN(options.expires_ms, ParseMoment(call, *moment, count));
-      if (*ParseInteger(count) > 0) continue;
-      return RedisBadExpiry(call.command);
-    }
-    if (for_set && IsWord(word, "NX") && !options.only_old) {
+      ORRERY_ASSIGN_OR_RETURN(options.expires_ms, ParsePositiveMoment(call, *moment, call[++i]));
+    } else if (for_set && IsWord(word, "NX") && !options.only_old) {
       options.only_new = true;
     } else if (for_set && IsWord(word, "XX") && !options.only_new) {
       options.only_old = true;
@@ -75,11 +76,8 @@ Status Set(RedisCall& call) {
 
 /// SETEX and PSETEX.
 Status SetExpiring(RedisCall& call) {
-  const RedisMoment moment{.ms_per_unit = call.command.name == "setex" ? 1000 : 1};
-  ORRERY_ASSIGN_OR_RETURN(const uint64_t expires_ms, ParseMoment(call, moment, call[2]));
-  if (*ParseInteger(call[2]) <= 0) {
-    return RedisBadExpiry(call.command);
-  }
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t expires_ms,
+                          ParsePositiveMoment(call, RedisMoment::OfCommand(call.command.name), call[2]));
   ORRERY_RETURN_IF_ERROR(call.PutString(call.Place(1), {.expires_ms = expires_ms, .value = call[3]}));
   call.reply.Ok();
   return Status::Ok();
@@ -113,13 +111,7 @@ Status GetExpiring(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const SetOptions options, ParseSetOptions(call, 2, false));
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> record, call.Find(1, RedisType::kString));
   const bool changes = options.expires_ms || (options.persists && record && record->expires_ms != 0);
-  if (record && changes) {
-    ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, call.transaction.NowMs());
-    record->expires_ms = options.expires_ms.value_or(0);
-    const bool has_passed = options.expires_ms && *options.expires_ms <= now_ms;
-    ORRERY_RETURN_IF_ERROR(has_passed ? call.transaction.Remove(call.Place(1), *record)
-                                      : call.transaction.Put(call.Place(1), *record));
-  }
+  if (record && changes) ORRERY_RETURN_IF_ERROR(call.SetExpiry(*record, options.expires_ms.value_or(0)));
   return TellValue(call, record);
 }
 
@@ -181,22 +173,20 @@ Status Length(RedisCall& call) {
 }
 
 Status GetRange(RedisCall& call) {
-  const std::optional<int64_t> first = ParseInteger(call[2]);
-  const std::optional<int64_t> last = ParseInteger(call[3]);
-  if (!first || !last) return RedisNotAnInteger();
+  ORRERY_ASSIGN_OR_RETURN(const int64_t first, RequireInteger(call[2]));
+  ORRERY_ASSIGN_OR_RETURN(const int64_t last, RequireInteger(call[3]));
   ORRERY_ASSIGN_OR_RETURN(const RedisString string, RedisString::Find(call, 1));
-  const Slice slice = StringSliceOf(*first, *last, static_cast<int64_t>(string.size()));
+  const Slice slice = StringSliceOf(first, last, static_cast<int64_t>(string.size()));
   if (slice.size() <= 0) return string.Tell(0, 0);
   return string.Tell(static_cast<uint64_t>(slice.begin), static_cast<uint64_t>(slice.end));
 }
 
 Status SetRange(RedisCall& call) {
-  const std::optional<int64_t> offset = ParseInteger(call[2]);
-  if (!offset) return RedisNotAnInteger();
-  if (*offset < 0) return RedisError("ERR offset is out of range");
+  ORRERY_ASSIGN_OR_RETURN(const int64_t offset, RequireInteger(call[2]));
+  if (offset < 0) return RedisError("ERR offset is out of range");
   ORRERY_ASSIGN_OR_RETURN(RedisString string, RedisString::Find(call, 1));
   if (!call[3].empty()) {
-    ORRERY_RETURN_IF_ERROR(string.Write(static_cast<uint64_t>(*offset), call[3]));
+    ORRERY_RETURN_IF_ERROR(string.Write(static_cast<uint64_t>(offset), call[3]));
     ORRERY_RETURN_IF_ERROR(string.Save());
   }
   call.reply.Integer(static_cast<int64_t>(string.size()));
