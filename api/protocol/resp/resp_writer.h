@@ -1,5 +1,6 @@
 #pragma once
 
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -45,6 +46,21 @@ class RespWriter {
   /// A message that answers nothing.
   void Push(size_t size) { Count(protocol_ == 3 ? '>' : '*', size); }
   void Set(size_t size) { Count(protocol_ == 3 ? '~' : '*', size); }
+
+  /// An array of the strings in a container.
+  void Strings(const auto& strings) {
+    Array(strings.size());
+    for (const auto& each : strings) Bulk(each);
+  }
+  /// One pair of a map.
+  void Field(ByteView name, ByteView text) {
+    Bulk(name);
+    Bulk(text);
+  }
+  void Field(ByteView name, std::integral auto number) {
+    Bulk(name);
+    Integer(static_cast<int64_t>(number));
+  }
 
   /// A copy of everything written.
   Bytes out() const;

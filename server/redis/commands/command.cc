@@ -74,6 +74,21 @@ Status RedisCall::SetExpiry(RedisRecord& record, uint64_t expires_ms) {
   return transaction.Put(Place(1), record);
 }
 
+Status RedisCall::ReplyOk() const {
+  reply.Ok();
+  return Status::Ok();
+}
+
+Status RedisCall::ReplyNull() const {
+  reply.Null();
+  return Status::Ok();
+}
+
+Status RedisCall::ReplyBulk(ByteView bytes) const {
+  reply.Bulk(bytes);
+  return Status::Ok();
+}
+
 Status RedisWrongCount(const RedisCommand& command) {
   return RedisError("ERR wrong number of arguments for '" + Bytes(command.name) + "' command");
 }

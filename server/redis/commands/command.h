@@ -1,5 +1,6 @@
 #pragma once
 
+#include <concepts>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -88,6 +89,15 @@ struct RedisCall {
   Status PutString(const Bytes& place, RedisRecord record);
   /// Gives `record`, which is that of word 1, an expiry (0: none). Removes the key if that has passed.
   Status SetExpiry(RedisRecord& record, uint64_t expires_ms);
+
+  // These write the last value of the reply, and return Ok for the command to return. May yield.
+  Status ReplyOk() const;
+  Status ReplyNull() const;
+  Status ReplyBulk(ByteView bytes) const;
+  Status ReplyInteger(std::integral auto number) const {
+    reply.Integer(static_cast<int64_t>(number));
+    return Status::Ok();
+  }
 };
 
 /// For a command with all its repetitions, or for one page of a long reply. Clients wait for seconds.

@@ -30,8 +30,7 @@ Status Delete(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(auto records, call.transaction.FindAll(places, RedisTransaction::Need::kRemoval));
   const TrashOnExit free_records(call.trash(), records);
   for (const auto& [place, record] : records) ORRERY_RETURN_IF_ERROR(call.transaction.Remove(place, record));
-  call.reply.Integer(static_cast<int64_t>(records.size()));
-  return Status::Ok();
+  return call.ReplyInteger(records.size());
 }
 
 /// EXISTS and TOUCH: a key that is named twice counts twice.
@@ -44,8 +43,7 @@ Status Exists(RedisCall& call) {
     YieldAfterWork();
     return records.contains(place);
   };
-  call.reply.Integer(std::count_if(places.begin(), places.end(), there));
-  return Status::Ok();
+  return call.ReplyInteger(std::count_if(places.begin(), places.end(), there));
 }
 
 Status Type(RedisCall& call) {
@@ -88,8 +86,7 @@ Status TellExpiry(RedisCall& call) {
     const uint64_t ms = std::min<uint64_t>(record->expires_ms, INT64_MAX) - (moment.absolute ? 0 : now_ms);
     answer = static_cast<int64_t>(moment.ms_per_unit == 1 ? ms : (ms + 500) / 1000);
   }
-  call.reply.Integer(answer);
-  return Status::Ok();
+  return call.ReplyInteger(answer);
 }
 
 Status Persist(RedisCall& call) {
@@ -144,16 +141,14 @@ Result<bool> Move(RedisCall& call, const Bytes& to, bool replaces, bool keeps_so
 Status Rename(RedisCall& call) {
   const bool replaces = call.command.name == "rename";
   ORRERY_ASSIGN_OR_RETURN(const bool done, Move(call, call.Place(2), replaces, false));
-  replaces ? call.reply.Ok() : call.reply.Integer(done ? 1 : 0);
-  return Status::Ok();
+  return replaces ? call.ReplyOk() : call.ReplyInteger(done ? 1 : 0);
 }
 
 /// Answers MOVE or COPY.
 Status MoveElsewhere(RedisCall& call, const Bytes& to, bool replaces, bool keeps_source) {
   if (to == call.Place(1)) return RedisError("ERR source and destination objects are the same");
   ORRERY_ASSIGN_OR_RETURN(const bool done, Move(call, to, replaces, keeps_source));
-  call.reply.Integer(done ? 1 : 0);
-  return Status::Ok();
+  return call.ReplyInteger(done ? 1 : 0);
 }
 
 /// MOVE: to another database.
@@ -184,8 +179,7 @@ Status Count(RedisCall& call) {
     ORRERY_ASSIGN_OR_RETURN(const auto found, walk.Next(kWalkPage.Cap(kWalkPlaces)));
     count += static_cast<int64_t>(found.size());
   }
-  call.reply.Integer(count);
-  return Status::Ok();
+  return call.ReplyInteger(count);
 }
 
 Status Keys(RedisCall& call) {
@@ -202,8 +196,7 @@ Status Keys(RedisCall& call) {
       PushInSlices(keys, std::move(one.key));
     }
   }
-  call.reply.Array(keys.size());
-  for (const Bytes& key : keys) call.reply.Bulk(key);
+  call.reply.Strings(keys);
   return Status::Ok();
 }
 
@@ -219,12 +212,10 @@ Status RandomKey(RedisCall& call) {
     while (!walk.ended()) {
       ORRERY_ASSIGN_OR_RETURN(const auto found, walk.Next(kPlaces));
       if (found.empty()) continue;
-      call.reply.Bulk(found.front().key);
-      return Status::Ok();
+      return call.ReplyBulk(found.front().key);
     }
   }
-  call.reply.Null();
-  return Status::Ok();
+  return call.ReplyNull();
 }
 
 Status Scan(RedisCall& call) {
@@ -279,8 +270,7 @@ Status Flush(RedisCall& call) {
     }
     if (call.goes_on) break;
   }
-  call.reply.Ok();
-  return Status::Ok();
+  return call.ReplyOk();
 }
 
 constexpr RedisCommand kCommands[] = {

@@ -41,10 +41,7 @@ Status MeasureKey(RedisCall& call) {
   const std::optional<int64_t> samples = samples_given ? ParseInteger(call[4]) : 5;
   if (!samples || *samples < 0) return RedisNotAnInteger();
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisRecord> record, call.transaction.Find(call.Place(2)));
-  if (!record) {
-    call.reply.Null();
-    return Status::Ok();
-  }
+  if (!record) return call.ReplyNull();
   // Pages, indexes, fractions and expiries of fields do not count, so that equal values measure the same.
   RedisRecord plain = *record;
   plain.page_bytes = plain.end = plain.expiring = 0;
@@ -54,8 +51,7 @@ Status MeasureKey(RedisCall& call) {
     ORRERY_ASSIGN_OR_RETURN(const __uint128_t of_rows, MeasureRows(call, *record, kind, *samples));
     bytes += of_rows;
   }
-  call.reply.Integer(static_cast<int64_t>(std::min<__uint128_t>(bytes, INT64_MAX)));
-  return Status::Ok();
+  return call.ReplyInteger(static_cast<int64_t>(std::min<__uint128_t>(bytes, INT64_MAX)));
 }
 
 /// Of the general encoding that Redis has for the type. Only those of strings differ by their value.
@@ -77,21 +73,17 @@ Result<std::string_view> EncodingOf(RedisCall& call, const RedisRecord& record) 
 
 Status DescribeObject(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> record, call.transaction.Find(call.Place(2)));
-  if (!record) {
-    call.reply.Null();
-  } else if (IsWord(call[1], "ENCODING")) {
+  if (!record) return call.ReplyNull();
+  if (IsWord(call[1], "ENCODING")) {
     ORRERY_ASSIGN_OR_RETURN(const std::string_view encoding, EncodingOf(call, *record));
-    call.reply.Bulk(encoding);
-  } else if (IsWord(call[1], "IDLETIME")) {
-    ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, call.transaction.NowMs());
-    call.reply.Integer(
-        static_cast<int64_t>((now_ms - std::min(now_ms, PhysicalMs(Timestamp(record->changed)))) / 1000));
-  } else if (IsWord(call[1], "REFCOUNT")) {
-    call.reply.Integer(1);
-  } else {
-    return RedisError("ERR An LFU maxmemory policy is not selected, access frequency not tracked.");
+    return call.ReplyBulk(encoding);
   }
-  return Status::Ok();
+  if (IsWord(call[1], "IDLETIME")) {
+    ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, call.transaction.NowMs());
+    return call.ReplyInteger((now_ms - std::min(now_ms, PhysicalMs(Timestamp(record->changed)))) / 1000);
+  }
+  if (IsWord(call[1], "REFCOUNT")) return call.ReplyInteger(1);
+  return RedisError("ERR An LFU maxmemory policy is not selected, access frequency not tracked.");
 }
 
 constexpr RedisSubcommand kObjectSubcommands[] = {

@@ -65,8 +65,7 @@ Status LoadLibrary(RedisCall& call) {
     if (!IsWord(call[i], "REPLACE")) return RedisError("ERR Unknown option given: " + EchoedWord(call[i]));
   }
   ORRERY_ASSIGN_OR_RETURN(const Bytes name, AddLibrary(call, call.words.back(), call.size() > 3));
-  call.reply.Bulk(name);
-  return Status::Ok();
+  return call.ReplyBulk(name);
 }
 
 Status DeleteLibrary(RedisCall& call) {
@@ -86,8 +85,7 @@ Status FlushLibraries(RedisCall& call) {
 
 void DescribeFunction(const lua::Function& function, RespWriter& reply) {
   reply.Map(3);
-  reply.Bulk("name");
-  reply.Bulk(function.name);
+  reply.Field("name", function.name);
   reply.Bulk("description");
   function.description ? reply.Bulk(*function.description) : reply.Null();
   reply.Bulk("flags");
@@ -118,15 +116,13 @@ Status ListLibraries(RedisCall& call) {
   call.reply.Array(libraries.size());
   for (const RedisLibrary& library : libraries) {
     call.reply.Map(with_code ? 4 : 3);
-    for (const ByteView word : {ByteView("library_name"), ByteView(library.name), ByteView("engine"), ByteView("LUA"),
-                                ByteView("functions")}) {
-      call.reply.Bulk(word);
-    }
+    call.reply.Field("library_name", library.name);
+    call.reply.Field("engine", "LUA");
+    call.reply.Bulk("functions");
     call.reply.Array(library.functions.size());
     for (const lua::Function& function : library.functions) DescribeFunction(function, call.reply);
     if (!with_code) continue;
-    call.reply.Bulk("library_code");
-    call.reply.Bulk(library.code);
+    call.reply.Field("library_code", library.code);
   }
   return Status::Ok();
 }
@@ -156,8 +152,7 @@ Status RestoreLibraries(RedisCall& call) {
     ORRERY_ASSIGN_OR_RETURN(const Bytes code, in.String());
     ORRERY_RETURN_IF_ERROR(AddLibrary(call, code, IsWord(policy, "REPLACE")).status());
   }
-  call.reply.Ok();
-  return Status::Ok();
+  return call.ReplyOk();
 }
 
 /// Many functions run at once, and none keeps the server busy, so it names none as running.
@@ -174,10 +169,8 @@ Status CountLibraries(RedisCall& call) {
   reply.Map(1);
   reply.Bulk("LUA");
   reply.Map(2);
-  reply.Bulk("libraries_count");
-  reply.Integer(std::ssize(libraries));
-  reply.Bulk("functions_count");
-  reply.Integer(functions);
+  reply.Field("libraries_count", std::ssize(libraries));
+  reply.Field("functions_count", functions);
   return Status::Ok();
 }
 

@@ -53,8 +53,7 @@ Status Evaluate(RedisCall& call) {
 Status LoadScript(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const Bytes sha, DigestOfScript(call[2]));
   ORRERY_RETURN_IF_ERROR(ObtainScript(call, sha, &call[2], true).status());
-  call.reply.Bulk(sha);
-  return Status::Ok();
+  return call.ReplyBulk(sha);
 }
 
 Status ScriptsExist(RedisCall& call) {
@@ -75,14 +74,12 @@ Status FlushScripts(RedisCall& call) {
   }
   ORRERY_RETURN_IF_ERROR(EraseScripts(call.transaction));
   ForgetRedisScripts(call.shared);
-  call.reply.Ok();
-  return Status::Ok();
+  return call.ReplyOk();
 }
 
 Status DebugScripts(RedisCall& call) {
   if (!IsWord(call[2], "NO")) return RedisError("ERR the Lua debugger is not supported");
-  call.reply.Ok();
-  return Status::Ok();
+  return call.ReplyOk();
 }
 
 constexpr RedisSubcommand kScriptSubcommands[] = {
@@ -125,8 +122,7 @@ Result<Bytes> DigestOfScript(const Bytes& text) {
 
 Status KillScripts(RedisCall& call) {
   if (!KillRedisScripts(call.shared)) return RedisError("NOTBUSY No scripts in execution right now.");
-  call.reply.Ok();
-  return Status::Ok();
+  return call.ReplyOk();
 }
 
 std::span<const RedisCommand> RedisScriptCommands() {

@@ -31,14 +31,12 @@ Status ListAclCategories(RedisCall& call) {
     if (call.size() == 2) names.merge(categories);
   }
   if (names.empty()) return RedisError("ERR Unknown category '" + EchoedWord(call[2]) + "'");
-  call.reply.Array(names.size());
-  for (const Bytes& name : names) call.reply.Bulk(name);
+  call.reply.Strings(names);
   return Status::Ok();
 }
 
 Status TellOwnUser(RedisCall& call) {
-  call.reply.Bulk(RedisUserName(call.choices));
-  return Status::Ok();
+  return call.ReplyBulk(RedisUserName(call.choices));
 }
 
 constexpr RedisSubcommand kAclSubcommands[] = {

@@ -33,8 +33,7 @@ Status Tell(RedisCall& call) {
       YieldAfterWork(WorkOfBytes(name.size()));
       return !MayListen(call, name) || (call.size() == 3 && !MatchesGlob(call[2], name));
     });
-    call.reply.Array(names.size());
-    for (const Bytes& name : names) call.reply.Bulk(name);
+    call.reply.Strings(names);
   } else if (IsWord(call[1], is_sharded ? "SHARDNUMSUB" : "NUMSUB")) {
     const std::span<const Bytes> names = std::span(call.words).subspan(2);
     const std::vector<uint64_t> counts = CountRedisSubscribers(call.shared, topic, names);

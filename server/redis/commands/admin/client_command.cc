@@ -147,8 +147,7 @@ Status KillClients(RedisCall& call) {
     ++killed;
   });
   if (by_address_only && killed == 0) return RedisError("ERR No such client");
-  by_address_only ? call.reply.Ok() : call.reply.Integer(killed);
-  return Status::Ok();
+  return by_address_only ? call.ReplyOk() : call.ReplyInteger(killed);
 }
 
 Status UnblockClient(RedisCall& call) {
@@ -165,8 +164,7 @@ Status UnblockClient(RedisCall& call) {
     waiter->notified = true;
     waiter->changed.NotifyAll();
   }
-  call.reply.Integer(blocked ? 1 : 0);
-  return Status::Ok();
+  return call.ReplyInteger(blocked ? 1 : 0);
 }
 
 Status ChooseReplies(RedisCall& call) {
@@ -207,30 +205,29 @@ Status RunRedisClient(RedisCall& call) {
   if (IsWord(what, "REPLY") && call.size() == 3) return ChooseReplies(call);
   if (IsWord(what, "KILL") && call.size() >= 3) return KillClients(call);
   if (IsWord(what, "UNBLOCK") && (call.size() == 3 || call.size() == 4)) return UnblockClient(call);
-  if (IsWord(what, "ID") && call.size() == 2) {
-    call.reply.Integer(static_cast<int64_t>(call.client));
-  } else if (IsWord(what, "GETNAME") && call.size() == 2) {
-    call.choices.name.empty() ? call.reply.Null() : call.reply.Bulk(call.choices.name);
-  } else if (IsWord(what, "INFO") && call.size() == 2) {
+  if (IsWord(what, "ID") && call.size() == 2) return call.ReplyInteger(call.client);
+  if (IsWord(what, "GETNAME") && call.size() == 2) {
+    return call.choices.name.empty() ? call.ReplyNull() : call.ReplyBulk(call.choices.name);
+  }
+  if (IsWord(what, "INFO") && call.size() == 2) {
     call.reply.Verbatim(DescribeClient(call, call.client, call.shared.peers.at(call.client)));
-  } else if (IsWord(what, "NO-EVICT") && call.size() == 3) {
+    return Status::Ok();
+  }
+  if (IsWord(what, "NO-EVICT") && call.size() == 3) {
     if (!IsWord(call[2], "ON") && !IsWord(call[2], "OFF")) return RedisSyntaxError();
     call.choices.is_evictable = IsWord(call[2], "OFF");
-    call.reply.Ok();
   } else if (IsWord(what, "SETNAME") && call.size() == 3) {
     ORRERY_RETURN_IF_ERROR(SetRedisClientName(call, call[2]));
-    call.reply.Ok();
   } else if (IsWord(what, "SETINFO") && call.size() == 4) {
     if (!IsWord(call[2], "LIB-NAME") && !IsWord(call[2], "LIB-VER")) {
       return RedisError("ERR Unrecognized option '" + EchoedWord(call[2]) + "'");
     }
     RedisPeer& peer = call.shared.peers.at(call.client);
     (IsWord(call[2], "LIB-NAME") ? peer.library_name : peer.library_version) = AsClientField(call[3]);
-    call.reply.Ok();
   } else {
     return RunRedisTracking(call);
   }
-  return Status::Ok();
+  return call.ReplyOk();
 }
 
 }  // namespace orrery

@@ -59,11 +59,9 @@ void DocumentCommands(RedisCall& call) {
   for (const auto& [name, command] : asked) {
     call.reply.Bulk(name);
     call.reply.Map(2);
-    call.reply.Bulk("summary");
-    call.reply.Bulk(
-        fmt::format("Arguments: {}{}", command->arity < 0 ? "at least " : "", std::abs(command->arity) - 1));
-    call.reply.Bulk("group");
-    call.reply.Bulk(RedisGroupOf(call.shared.commands, *command));
+    call.reply.Field(
+        "summary", fmt::format("Arguments: {}{}", command->arity < 0 ? "at least " : "", std::abs(command->arity) - 1));
+    call.reply.Field("group", RedisGroupOf(call.shared.commands, *command));
   }
 }
 
@@ -71,8 +69,7 @@ void DocumentCommands(RedisCall& call) {
 
 std::string_view RedisGroupOf(const RedisCommandTable& table, const RedisCommand& command) {
   if (IsPubSubCommand(command)) return "pubsub";
-  if (command.name.starts_with('z') || command.name.starts_with("bz")) return "sorted-set";
-  if (command.name.starts_with('x')) return "stream";
+  if (command.name.starts_with('z')) return "sorted-set";
   return table.GroupOf(command);
 }
 

@@ -17,6 +17,9 @@ Status RunRedisConfig(RedisCall& call);
 Status RunRedisInfo(RedisCall& call);
 Status RunRedisLatency(RedisCall& call);
 Status RunRedisSlowLog(RedisCall& call);
+inline Status RunRedisNothing(RedisCall& call) {
+  return call.ReplyOk();
+}
 /// Whether CONFIG GET knows a setting of this name. None of them is secret. Does not suspend.
 bool IsRedisSetting(ByteView name);
 /// As COMMAND DOCS names it. Does not suspend.

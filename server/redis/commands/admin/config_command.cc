@@ -54,10 +54,7 @@ Status GetSettings(RedisCall& call) {
     found.emplace(kEventSettingName, call.shared.events->known()->ToString());
   }
   call.reply.Map(found.size());
-  for (const auto& [name, value] : found) {
-    call.reply.Bulk(name);
-    call.reply.Bulk(value);
-  }
+  for (const auto& [name, value] : found) call.reply.Field(name, value);
   return Status::Ok();
 }
 
@@ -114,8 +111,7 @@ Status RunRedisConfig(RedisCall& call) {
   } else {
     return UnsupportedConfig();
   }
-  call.reply.Ok();
-  return Status::Ok();
+  return call.ReplyOk();
 }
 
 }  // namespace orrery

@@ -175,44 +175,37 @@ RedisMonitor::Keyspace RedisMonitor::CountKeys() {
 Status RunRedisSlowLog(RedisCall& call) {
   std::deque<RedisMonitor::SlowEntry>& slow = call.shared.monitor->slow;
   RespWriter& reply = call.reply;
-  if (IsWord(call[1], "LEN") && call.size() == 2) {
-    reply.Integer(static_cast<int64_t>(slow.size()));
-  } else if (IsWord(call[1], "RESET") && call.size() == 2) {
+  if (IsWord(call[1], "LEN") && call.size() == 2) return call.ReplyInteger(slow.size());
+  if (IsWord(call[1], "RESET") && call.size() == 2) {
     slow.clear();
-    reply.Ok();
-  } else if (IsWord(call[1], "GET") && call.size() <= 3) {
-    const std::optional<int64_t> count = call.size() == 3 ? ParseInteger(call[2]) : 10;
-    if (!count || *count < -1) return RedisError("ERR count should be greater than or equal to -1");
-    const auto shown = static_cast<std::ptrdiff_t>(std::min(slow.size(), static_cast<size_t>(*count)));
-    std::vector entries(slow.begin(), slow.begin() + shown);  // Writing may yield.
-    for (RedisMonitor::SlowEntry& entry : entries) HideFrom(call.transaction.limits(), entry);
-    reply.Array(entries.size());
-    for (const RedisMonitor::SlowEntry& entry : entries) {
-      reply.Array(6);
-      reply.Integer(static_cast<int64_t>(entry.id));
-      reply.Integer(static_cast<int64_t>(entry.at_ms / 1000));
-      reply.Integer(entry.took / microseconds(1));
-      reply.Array(entry.words.size());
-      for (const Bytes& word : entry.words) reply.Bulk(word);
-      reply.Bulk(entry.address);
-      reply.Bulk(entry.name);
-    }
-  } else {
-    return RedisBadSubcommand(call);
+    return call.ReplyOk();
+  }
+  if (!IsWord(call[1], "GET") || call.size() > 3) return RedisBadSubcommand(call);
+  const std::optional<int64_t> count = call.size() == 3 ? ParseInteger(call[2]) : 10;
+  if (!count || *count < -1) return RedisError("ERR count should be greater than or equal to -1");
+  const auto shown = static_cast<std::ptrdiff_t>(std::min(slow.size(), static_cast<size_t>(*count)));
+  std::vector entries(slow.begin(), slow.begin() + shown);  // Writing may yield.
+  for (RedisMonitor::SlowEntry& entry : entries) HideFrom(call.transaction.limits(), entry);
+  reply.Array(entries.size());
+  for (const RedisMonitor::SlowEntry& entry : entries) {
+    reply.Array(6);
+    reply.Integer(static_cast<int64_t>(entry.id));
+    reply.Integer(static_cast<int64_t>(entry.at_ms / 1000));
+    reply.Integer(entry.took / microseconds(1));
+    reply.Strings(entry.words);
+    reply.Bulk(entry.address);
+    reply.Bulk(entry.name);
   }
   return Status::Ok();
 }
 
 /// As in Redis with its default latency-monitor-threshold of 0: no events are recorded.
 Status RunRedisLatency(RedisCall& call) {
-  if ((IsWord(call[1], "LATEST") && call.size() == 2) || (IsWord(call[1], "HISTORY") && call.size() == 3)) {
-    call.reply.Array(0);
-  } else if (IsWord(call[1], "RESET")) {
-    call.reply.Integer(0);
-  } else {
-    return RedisBadSubcommand(call);
-  }
-  return Status::Ok();
+  if (IsWord(call[1], "RESET")) return call.ReplyInteger(0);
+  const bool lists =
+      (IsWord(call[1], "LATEST") && call.size() == 2) || (IsWord(call[1], "HISTORY") && call.size() == 3);
+  if (lists) call.reply.Array(0);
+  return lists ? Status::Ok() : RedisBadSubcommand(call);
 }
 
 }  // namespace orrery

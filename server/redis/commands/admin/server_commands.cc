@@ -29,8 +29,7 @@ Status BackgroundSave(RedisCall& call) {
 Status LastSave(RedisCall& call) {
   const RedisBackups* const backups = call.transaction.backups();
   if (backups == nullptr) return NoBackupsHere();
-  call.reply.Integer(static_cast<int64_t>(backups->state().taken_ms / 1000));
-  return Status::Ok();
+  return call.ReplyInteger(backups->state().taken_ms / 1000);
 }
 
 /// The millisecond is that of the transaction, by the cluster's clock. Each call gets a later microsecond, and once
@@ -48,8 +47,7 @@ Status Time(RedisCall& call) {
   counter->second = now_us + 1;
   call.reply.Array(2);
   call.reply.Bulk(std::to_string(now_us / 1'000'000));
-  call.reply.Bulk(std::to_string(now_us % 1'000'000));
-  return Status::Ok();
+  return call.ReplyBulk(std::to_string(now_us % 1'000'000));
 }
 
 constexpr RedisCommand kCommands[] = {

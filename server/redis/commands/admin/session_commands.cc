@@ -62,25 +62,18 @@ Status Auth(RedisCall& call) {
         "Are you sure your configuration is correct?");
   }
   ORRERY_RETURN_IF_ERROR(Authenticate(call, call.size() == 3 ? ByteView(call[1]) : "default", call.words.back()));
-  call.reply.Ok();
-  return Status::Ok();
+  return call.ReplyOk();
 }
 
 void Greet(RedisCall& call) {
   RespWriter& reply = call.reply;
   reply.Map(7);
-  reply.Bulk("server");
-  reply.Bulk("redis");
-  reply.Bulk("version");
-  reply.Bulk(kRedisVersion);
-  reply.Bulk("proto");
-  reply.Integer(reply.protocol());
-  reply.Bulk("id");
-  reply.Integer(static_cast<int64_t>(call.client));
-  reply.Bulk("mode");
-  reply.Bulk("standalone");
-  reply.Bulk("role");
-  reply.Bulk("master");
+  reply.Field("server", "redis");
+  reply.Field("version", kRedisVersion);
+  reply.Field("proto", reply.protocol());
+  reply.Field("id", call.client);
+  reply.Field("mode", "standalone");
+  reply.Field("role", "master");
   reply.Bulk("modules");
   reply.Array(0);
 }
@@ -119,20 +112,12 @@ Status Ping(RedisCall& call) {
 }
 
 Status Echo(RedisCall& call) {
-  call.reply.Bulk(call[1]);
-  return Status::Ok();
+  return call.ReplyBulk(call[1]);
 }
 
 Status Select(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(call.choices.database, ParseDatabase(call[1]));
-  call.reply.Ok();
-  return Status::Ok();
-}
-
-/// EXEC has looked at the watched keys by then, and forgets them anyway.
-Status UnwatchQueued(RedisCall& call) {
-  call.reply.Ok();
-  return Status::Ok();
+  return call.ReplyOk();
 }
 
 constexpr RedisCommand kCommands[] = {
@@ -155,7 +140,8 @@ constexpr RedisCommand kCommands[] = {
     {"subscribe", -2, kRedisControl},
     {"sunsubscribe", -1, kRedisControl},
     {"unsubscribe", -1, kRedisControl},
-    {"unwatch", 1, kRedisControl, UnwatchQueued},
+    // In MULTI, EXEC has looked at the watched keys by then, and forgets them anyway.
+    {"unwatch", 1, kRedisControl, RunRedisNothing},
     {"watch", -2, kRedisControl, nullptr, 1, -1, 1},
 };
 

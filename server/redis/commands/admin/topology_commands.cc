@@ -50,18 +50,12 @@ void WriteInstance(RespWriter& reply, std::string_view name, const RedisStore& s
     fields.emplace_back("master-port", std::to_string(stores.front().port));
   }
   reply.Map(fields.size());
-  for (const auto& [field, value] : fields) {
-    reply.Bulk(field);
-    reply.Bulk(value);
-  }
+  for (const auto& [field, value] : fields) reply.Field(field, value);
 }
 
 Status Sentinel(RedisCall& call) {
   RespWriter& reply = call.reply;
-  if (IsWord(call[1], "MYID") && call.size() == 2) {
-    reply.Bulk(NodeName(OwnStoreId(call)));
-    return Status::Ok();
-  }
+  if (IsWord(call[1], "MYID") && call.size() == 2) return call.ReplyBulk(NodeName(OwnStoreId(call)));
   std::vector<RedisStore> stores = SurveyStores(call);
   if (!stores.empty() && stores.front().host.empty()) {
     return RedisError("ERR this server listens on all interfaces and has no address to announce");
@@ -158,16 +152,13 @@ void WriteShards(RedisCall& call, const std::vector<SlotRange>& ranges) {
     reply.Array(stores.size());
     for (const RedisStore& store : stores) {
       reply.Map(7);
-      for (const Bytes& word : std::vector<Bytes>{"id", NodeName(store.id), "port"}) reply.Bulk(word);
-      reply.Integer(store.port);
-      const Bytes role = store.id == stores.front().id ? "master" : "replica";
-      for (const Bytes& word : std::vector<Bytes>{"ip", store.host, "endpoint", store.host, "role", role}) {
-        reply.Bulk(word);
-      }
-      reply.Bulk("replication-offset");
-      reply.Integer(0);
-      reply.Bulk("health");
-      reply.Bulk("online");
+      reply.Field("id", NodeName(store.id));
+      reply.Field("port", store.port);
+      reply.Field("ip", store.host);
+      reply.Field("endpoint", store.host);
+      reply.Field("role", store.id == stores.front().id ? "master" : "replica");
+      reply.Field("replication-offset", 0);
+      reply.Field("health", "online");
     }
   }
 }
@@ -199,14 +190,8 @@ void WriteClusterInfo(RedisCall& call, const std::vector<SlotRange>& ranges) {
 
 Status Cluster(RedisCall& call) {
   if (call.shared.refuses_cluster) return RedisError("ERR This instance has cluster support disabled");
-  if (IsWord(call[1], "KEYSLOT") && call.size() == 3) {
-    call.reply.Integer(SlotOf(call[2]));
-    return Status::Ok();
-  }
-  if (IsWord(call[1], "MYID") && call.size() == 2) {
-    call.reply.Bulk(NodeName(OwnStoreId(call)));
-    return Status::Ok();
-  }
+  if (IsWord(call[1], "KEYSLOT") && call.size() == 3) return call.ReplyInteger(SlotOf(call[2]));
+  if (IsWord(call[1], "MYID") && call.size() == 2) return call.ReplyBulk(NodeName(OwnStoreId(call)));
   const auto write = IsWord(call[1], "SLOTS")    ? WriteSlots
                      : IsWord(call[1], "SHARDS") ? WriteShards
                      : IsWord(call[1], "NODES")  ? WriteNodes
@@ -239,18 +224,13 @@ Status AwaitReplicas(RedisCall& call) {
   return Status::Ok();
 }
 
-/// ASKING, READONLY and READWRITE: no store redirects.
-Status Acknowledge(RedisCall& call) {
-  call.reply.Ok();
-  return Status::Ok();
-}
-
+// ASKING, READONLY and READWRITE do nothing, because no store redirects.
 constexpr RedisCommand kCommands[] = {
-    {"asking", 1, 0, Acknowledge},
+    {"asking", 1, 0, RunRedisNothing},
     {"cluster", -2, 0, Cluster},
     {"latency", -2, kRedisNoScript, RunRedisLatency},
-    {"readonly", 1, 0, Acknowledge},
-    {"readwrite", 1, 0, Acknowledge},
+    {"readonly", 1, 0, RunRedisNothing},
+    {"readwrite", 1, 0, RunRedisNothing},
     {"role", 1, kRedisNoScript, Role},
     {"sentinel", -2, kRedisNoScript, Sentinel},
     {"slowlog", -2, 0, RunRedisSlowLog},

@@ -207,8 +207,7 @@ Status TellSize(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisCollection> found, RedisCollection::Find(call, 1, type));
   ORRERY_ASSIGN_OR_RETURN(auto expired, found ? found->Expired() : RedisFieldExpiries::ByField());
   const TrashOnExit free_expired(call.trash(), expired);
-  call.reply.Integer(found ? static_cast<int64_t>(found->size() - expired.size()) : 0);
-  return Status::Ok();
+  return call.ReplyInteger(found ? static_cast<int64_t>(found->size() - expired.size()) : 0);
 }
 
 Status ScanCollection(RedisCall& call) {

@@ -25,8 +25,7 @@ Status AnswerForFields(RedisCall& call, RedisHash& hash, size_t at,
   call.reply.Array(call.size() - at - 2);
   ORRERY_RETURN_IF_ERROR(hash.ForEachNamed(at + 2, [&](const Bytes& name, RedisHash::Field& field) -> Status {
     ORRERY_ASSIGN_OR_RETURN(const int64_t number, field.value ? answer(name, field) : kNoSuchField);
-    call.reply.Integer(number);
-    return Status::Ok();
+    return call.ReplyInteger(number);
   }));
   return hash.Save();
 }

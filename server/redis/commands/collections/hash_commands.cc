@@ -19,9 +19,7 @@ Result<std::optional<Bytes>> Value(RedisCall& call) {
 
 /// HSET and HMSET.
 Status Set(RedisCall& call) {
-  if (call.size() % 2 != 0) {
-    return RedisWrongCount(call.command);
-  }
+  if (call.size() % 2 != 0) return RedisWrongCount(call.command);
   ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::FindOrMake(call));
   int64_t added = 0;
   for (size_t first = 2; first < call.size();) {
@@ -48,16 +46,14 @@ Status SetIfNew(RedisCall& call) {
 
 Status Get(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, Value(call));
-  value ? call.reply.Bulk(*value) : call.reply.Null();
-  return Status::Ok();
+  return value ? call.ReplyBulk(*value) : call.ReplyNull();
 }
 
 Status GetMany(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::Find(call));
   call.reply.Array(call.size() - 2);
   return hash.ForEachNamed(2, [&call](const Bytes&, HashField& field) {
-    field.value ? call.reply.Bulk(*field.value) : call.reply.Null();
-    return Status::Ok();
+    return field.value ? call.ReplyBulk(*field.value) : call.ReplyNull();
   });
 }
 
@@ -77,8 +73,7 @@ Status Delete(RedisCall& call) {
 Status Measure(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, Value(call));
   const size_t measure = !value ? 0 : call.command.name == "hexists" ? 1 : value->size();
-  call.reply.Integer(static_cast<int64_t>(measure));
-  return Status::Ok();
+  return call.ReplyInteger(measure);
 }
 
 /// Puts a new number in a field's place. It keeps its expiry.

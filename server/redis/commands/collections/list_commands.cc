@@ -18,10 +18,7 @@ Status Push(RedisCall& call) {
   const bool only_old = call.command.name.ends_with('x');
   const bool left = call.command.name.starts_with('l');
   ORRERY_ASSIGN_OR_RETURN(List list, List::FindOrMake(call, 1));
-  if (only_old && list.size() == 0) {
-    call.reply.Integer(0);
-    return Status::Ok();
-  }
+  if (only_old && list.size() == 0) return call.ReplyInteger(0);
   for (size_t i = 2; i < call.size(); ++i) ORRERY_RETURN_IF_ERROR(list.Push(left, call[i]));
   call.reply.Integer(list.size());
   return list.Save();
@@ -65,13 +62,9 @@ Status At(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const int64_t wanted, RequireInteger(call[2]));
   ORRERY_ASSIGN_OR_RETURN(std::optional<List> list, List::Find(call, 1));
   const std::optional<int64_t> index = list ? IndexIn(*list, wanted) : std::nullopt;
-  if (!index) {
-    call.reply.Null();
-    return Status::Ok();
-  }
+  if (!index) return call.ReplyNull();
   ORRERY_ASSIGN_OR_RETURN(const Bytes element, list->At(*index));
-  call.reply.Bulk(element);
-  return Status::Ok();
+  return call.ReplyBulk(element);
 }
 
 Status Set(RedisCall& call) {
@@ -120,19 +113,13 @@ Status Insert(RedisCall& call) {
   const bool before = IsWord(call[2], "BEFORE");
   if (!before && !IsWord(call[2], "AFTER")) return RedisSyntaxError();
   ORRERY_ASSIGN_OR_RETURN(std::optional<List> list, List::Find(call, 1));
-  if (!list) {
-    call.reply.Integer(0);
-    return Status::Ok();
-  }
+  if (!list) return call.ReplyInteger(0);
   std::optional<int64_t> pivot;
   ORRERY_RETURN_IF_ERROR(list->Search(call[3], true, list->size(), [&pivot](const List::Spot& spot) {
     pivot = spot.index;
     return false;
   }));
-  if (!pivot) {
-    call.reply.Integer(-1);
-    return Status::Ok();
-  }
+  if (!pivot) return call.ReplyInteger(-1);
   ORRERY_RETURN_IF_ERROR(list->Insert(*pivot + (before ? 0 : 1), call[4]));
   call.reply.Integer(list->size());
   return list->Save();
@@ -248,12 +235,9 @@ Status Locate(RedisCall& call) {
   };
   const int64_t compared = search.compared_max == 0 ? INT64_MAX : search.compared_max;
   if (list) ORRERY_RETURN_IF_ERROR(list->Search(call[2], search.rank > 0, compared, keep));
-  if (search.count) {
-    call.reply.Array(found.size());
-    for (const int64_t index : found) call.reply.Integer(index);
-  } else {
-    found.empty() ? call.reply.Null() : call.reply.Integer(found.front());
-  }
+  if (!search.count) return found.empty() ? call.ReplyNull() : call.ReplyInteger(found.front());
+  call.reply.Array(found.size());
+  for (const int64_t index : found) call.reply.Integer(index);
   return Status::Ok();
 }
 

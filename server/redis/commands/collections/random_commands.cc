@@ -31,14 +31,6 @@ Result<Wish> ParseWish(const RedisCall& call, RedisType type) {
   return wish;
 }
 
-void TellOne(RedisCall& call, const RedisCollection& collection, const Wish& wish, const KeyValue& row, bool scores) {
-  const bool pairs = wish.values && call.reply.protocol() == 3;
-  if (pairs) call.reply.Array(2);
-  call.reply.Bulk(collection.MemberOf(row.key));
-  if (!wish.values) return;
-  scores ? call.reply.Double(ScoreOf(row.value)) : call.reply.Bulk(row.value);
-}
-
 Status Choose(RedisCall& call) {
   const RedisType type = CollectionTypeOf(call.command);
   ORRERY_ASSIGN_OR_RETURN(const Wish wish, ParseWish(call, type));
@@ -49,15 +41,15 @@ Status Choose(RedisCall& call) {
   if (found) {
     ORRERY_ASSIGN_OR_RETURN(drawn, DrawRows(call, *found, static_cast<uint64_t>(std::abs(count)), count < 0));
   }
-  if (wish.count) {
-    const bool flat = wish.values && call.reply.protocol() != 3;
-    call.reply.Array(drawn.order.size() * (flat ? 2 : 1));
-  } else if (drawn.order.empty()) {
-    call.reply.Null();
-  }
+  if (!wish.count && drawn.order.empty()) return call.ReplyNull();
+  const bool in_pairs = wish.values && call.reply.protocol() == 3;
+  if (wish.count) call.reply.Array(drawn.order.size() * (wish.values && !in_pairs ? 2 : 1));
   for (const size_t index : drawn.order) {
     if (call.reply.full()) return RedisReplyTooLarge(call.reply);
-    TellOne(call, *found, wish, drawn.rows[index], type == RedisType::kSortedSet);
+    const KeyValue& row = drawn.rows[index];
+    if (in_pairs) call.reply.Array(2);
+    call.reply.Bulk(found->MemberOf(row.key));
+    if (wish.values) type == RedisType::kHash ? call.reply.Bulk(row.value) : call.reply.Double(ScoreOf(row.value));
   }
   return Status::Ok();
 }

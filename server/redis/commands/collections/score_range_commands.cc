@@ -157,8 +157,7 @@ Status CountRange(RedisCall& call) {
   if (query) {
     ORRERY_ASSIGN_OR_RETURN(count, set->Count(*query));
   }
-  call.reply.Integer(static_cast<int64_t>(count));
-  return Status::Ok();
+  return call.ReplyInteger(count);
 }
 
 /// ZREMRANGEBYRANK, ZREMRANGEBYSCORE and ZREMRANGEBYLEX.
@@ -171,8 +170,7 @@ Status RemoveRange(RedisCall& call) {
   if (query) {
     ORRERY_ASSIGN_OR_RETURN(removed, set->TakeOut(*query));
   }
-  call.reply.Integer(static_cast<int64_t>(removed.size()));
-  return Status::Ok();
+  return call.ReplyInteger(removed.size());
 }
 
 constexpr RedisCommand kCommands[] = {

@@ -203,8 +203,7 @@ Status CountCommon(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const int64_t limit, ParseCountLimit(call, end));
   ORRERY_ASSIGN_OR_RETURN(Members members, Combine(call, Operation::kIntersect, 2, end));
   const TrashOnExit free_members(call.trash(), members);
-  call.reply.Integer(std::min(limit, static_cast<int64_t>(members.size())));
-  return Status::Ok();
+  return call.ReplyInteger(std::min(limit, static_cast<int64_t>(members.size())));
 }
 
 constexpr RedisCommand kCommands[] = {

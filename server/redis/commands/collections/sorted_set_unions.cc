@@ -23,15 +23,6 @@ struct Options {
   bool scores = false;
 };
 
-Status ParseWeights(const RedisCall& call, size_t at, Options* options) {
-  for (size_t i = 0; i < options->weights.size(); ++i) {
-    const std::optional<double> weight = ParseDouble(call[at + i]);
-    if (!weight) return RedisError("ERR weight value is not a float");
-    options->weights[i] = *weight;
-  }
-  return Status::Ok();
-}
-
 Result<Aggregate> ParseAggregate(ByteView word) {
   if (IsWord(word, "SUM")) return Aggregate::kSum;
   if (IsWord(word, "MIN")) return Aggregate::kMin;
@@ -56,8 +47,11 @@ Result<Options> ParseOptions(const RedisCall& call, size_t counted_at, bool stor
   for (size_t i = options.keys.end; i < call.size(); ++i) {
     const size_t left = call.size() - i - 1;
     if (!subtracts && IsWord(call[i], "WEIGHTS") && left >= options.weights.size()) {
-      ORRERY_RETURN_IF_ERROR(ParseWeights(call, i + 1, &options));
-      i += options.weights.size();
+      for (double& weight : options.weights) {
+        const std::optional<double> given = ParseDouble(call[++i]);
+        if (!given) return RedisError("ERR weight value is not a float");
+        weight = *given;
+      }
     } else if (!subtracts && IsWord(call[i], "AGGREGATE") && left >= 1) {
       ORRERY_ASSIGN_OR_RETURN(options.aggregate, ParseAggregate(call[++i]));
     } else if (!stores && IsWord(call[i], "WITHSCORES")) {
@@ -185,8 +179,7 @@ Status CountCommon(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const int64_t limit, ParseCountLimit(call, options.keys.end));
   ORRERY_ASSIGN_OR_RETURN(std::vector<Entry> entries, Collect(call, Operation::kIntersect, options));
   const TrashOnExit free_entries(call.trash(), entries);
-  call.reply.Integer(std::min(limit, static_cast<int64_t>(entries.size())));
-  return Status::Ok();
+  return call.ReplyInteger(std::min(limit, static_cast<int64_t>(entries.size())));
 }
 
 constexpr uint32_t kPushes = kRedisWrites | kRedisPushes;

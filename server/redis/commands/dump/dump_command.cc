@@ -102,10 +102,7 @@ Result<RdbVersion> DumpValue(RedisCall& call, const RedisRecord& record, RdbWrit
 
 Status DumpKey(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> record, call.transaction.Find(call.Place(1)));
-  if (!record) {
-    call.reply.Null();
-    return Status::Ok();
-  }
+  if (!record) return call.ReplyNull();
   RdbWriter out;
   ORRERY_ASSIGN_OR_RETURN(const RdbVersion version, DumpValue(call, *record, out));
   if (out.size() > RespWriter::kBytesMax)

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "runtime/base/span_set.h"
 #include "runtime/base/tunable_size.h"
 #include "server/redis/commands/arguments.h"
 #include "server/redis/commands/collections/collection.h"
@@ -15,12 +16,8 @@ constexpr char kConsumerRow = 'm';
 constexpr char kOwnedRow = 'o';
 constexpr char kPendingRow = 'p';
 
-/// Every key that begins with `prefix`. Requires: not all of its bytes are 0xff.
 RedisRange RangeOfPrefix(const Bytes& prefix) {
-  Bytes end = prefix;
-  while (end.back() == '\xff') end.pop_back();
-  end.back() = static_cast<char>(end.back() + 1);
-  return {.begin = prefix, .end = std::move(end)};
+  return {.begin = prefix, .end = SpanOfPrefix(prefix).end};
 }
 
 Result<RedisConsumer> DecodeConsumer(Bytes name, ByteView value) {

@@ -14,16 +14,6 @@ namespace {
 /// Of each list in the reply of XINFO STREAM FULL.
 constexpr uint32_t kFullInfoCount = 10;
 
-void ReplyNumberField(RespWriter& reply, std::string_view name, std::optional<uint64_t> number) {
-  reply.Bulk(name);
-  number ? reply.Integer(static_cast<int64_t>(*number)) : reply.Null();
-}
-
-void ReplyTextField(RespWriter& reply, std::string_view name, ByteView text) {
-  reply.Bulk(name);
-  reply.Bulk(text);
-}
-
 Result<RedisStream> StreamOfXinfo(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisStream> stream, RedisStream::Find(call, 2));
   if (!stream) return RedisError("ERR no such key");
@@ -33,8 +23,9 @@ Result<RedisStream> StreamOfXinfo(RedisCall& call) {
 /// Three fields.
 Status ReplyGroupPosition(RespWriter& reply, RedisStream& stream, const RedisGroup::Position& position) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<int64_t> lag, RedisGroupLag(stream, position));
-  ReplyTextField(reply, "last-delivered-id", StreamIdText(position.last_delivered));
-  ReplyNumberField(reply, "entries-read", position.entries_read);
+  reply.Field("last-delivered-id", StreamIdText(position.last_delivered));
+  reply.Bulk("entries-read");
+  position.entries_read ? reply.Integer(static_cast<int64_t>(*position.entries_read)) : reply.Null();
   reply.Bulk("lag");
   lag ? reply.Integer(*lag) : reply.Null();
   return Status::Ok();
@@ -50,9 +41,9 @@ Status DescribeConsumers(RedisCall& call) {
   call.reply.Array(consumers.size());
   for (const RedisConsumer& consumer : consumers) {
     call.reply.Map(3);
-    ReplyTextField(call.reply, "name", consumer.name);
-    ReplyNumberField(call.reply, "pending", consumer.pending.size());
-    ReplyNumberField(call.reply, "idle", RedisIdleMs(consumer.seen_ms, now_ms));
+    call.reply.Field("name", consumer.name);
+    call.reply.Field("pending", consumer.pending.size());
+    call.reply.Field("idle", RedisIdleMs(consumer.seen_ms, now_ms));
   }
   return Status::Ok();
 }
@@ -64,9 +55,9 @@ Status DescribeGroups(RedisCall& call) {
   call.reply.Array(groups.size());
   for (RedisGroup& group : groups) {
     call.reply.Map(6);
-    ReplyTextField(call.reply, "name", group.name());
-    ReplyNumberField(call.reply, "consumers", group.consumer_count());
-    ReplyNumberField(call.reply, "pending", group.pending_count());
+    call.reply.Field("name", group.name());
+    call.reply.Field("consumers", group.consumer_count());
+    call.reply.Field("pending", group.pending_count());
     ORRERY_RETURN_IF_ERROR(ReplyGroupPosition(call.reply, stream, group.position()));
   }
   return Status::Ok();
@@ -74,7 +65,7 @@ Status DescribeGroups(RedisCall& call) {
 
 /// Two fields, about the pending entries of a consumer, or of the whole group if it is null.
 Status ReplyPendingFields(RespWriter& reply, RedisGroup& group, RedisConsumer* consumer, uint32_t count) {
-  ReplyNumberField(reply, "pel-count", consumer == nullptr ? group.pending_count() : consumer->pending.size());
+  reply.Field("pel-count", consumer == nullptr ? group.pending_count() : consumer->pending.size());
   RedisReplyItems items(reply);
   const auto list = [&](std::vector<RedisPending>& page) -> Result<bool> {
     for (const RedisPending& pending : page) {
@@ -95,7 +86,7 @@ Status ReplyPendingFields(RespWriter& reply, RedisGroup& group, RedisConsumer* c
 
 Status ReplyFullGroup(RedisCall& call, RedisStream& stream, RedisGroup& group, uint32_t count) {
   call.reply.Map(7);
-  ReplyTextField(call.reply, "name", group.name());
+  call.reply.Field("name", group.name());
   ORRERY_RETURN_IF_ERROR(ReplyGroupPosition(call.reply, stream, group.position()));
   ORRERY_RETURN_IF_ERROR(ReplyPendingFields(call.reply, group, nullptr, count));
   ORRERY_ASSIGN_OR_RETURN(std::vector<RedisConsumer> consumers, group.Consumers());
@@ -104,8 +95,8 @@ Status ReplyFullGroup(RedisCall& call, RedisStream& stream, RedisGroup& group, u
   call.reply.Array(consumers.size());
   for (RedisConsumer& consumer : consumers) {
     call.reply.Map(4);
-    ReplyTextField(call.reply, "name", consumer.name);
-    ReplyNumberField(call.reply, "seen-time", consumer.seen_ms);
+    call.reply.Field("name", consumer.name);
+    call.reply.Field("seen-time", consumer.seen_ms);
     ORRERY_RETURN_IF_ERROR(ReplyPendingFields(call.reply, group, &consumer, count));
   }
   return Status::Ok();
@@ -115,14 +106,14 @@ Status ReplyFullGroup(RedisCall& call, RedisStream& stream, RedisGroup& group, u
 Status ReplyStreamCounters(RespWriter& reply, RedisStream& stream) {
   ORRERY_ASSIGN_OR_RETURN(const RedisStream::Counters counters, stream.ReadCounters());
   ORRERY_ASSIGN_OR_RETURN(const RedisStreamId first, stream.FirstId());
-  ReplyNumberField(reply, "length", stream.size());
+  reply.Field("length", stream.size());
   // There is no such tree, but clients expect the fields.
-  ReplyNumberField(reply, "radix-tree-keys", 0);
-  ReplyNumberField(reply, "radix-tree-nodes", 0);
-  ReplyTextField(reply, "last-generated-id", StreamIdText(stream.last()));
-  ReplyTextField(reply, "max-deleted-entry-id", StreamIdText(counters.max_deleted));
-  ReplyNumberField(reply, "entries-added", counters.added);
-  ReplyTextField(reply, "recorded-first-entry-id", StreamIdText(first));
+  reply.Field("radix-tree-keys", 0);
+  reply.Field("radix-tree-nodes", 0);
+  reply.Field("last-generated-id", StreamIdText(stream.last()));
+  reply.Field("max-deleted-entry-id", StreamIdText(counters.max_deleted));
+  reply.Field("entries-added", counters.added);
+  reply.Field("recorded-first-entry-id", StreamIdText(first));
   return Status::Ok();
 }
 
@@ -153,7 +144,7 @@ Status DescribeStream(RedisCall& call) {
     for (RedisGroup& group : groups) ORRERY_RETURN_IF_ERROR(ReplyFullGroup(call, stream, group, count));
     return Status::Ok();
   }
-  ReplyNumberField(call.reply, "groups", groups.size());
+  call.reply.Field("groups", groups.size());
   call.reply.Bulk("first-entry");
   entries.empty() ? call.reply.Null() : ReplyStreamEntry(call.reply, entries.front());
   if (stream.size() > 1) {

@@ -127,10 +127,7 @@ Status Add(RedisCall& call) {
     return RedisError("ERR The ID specified in XADD must be greater than 0-0");
   }
   ORRERY_ASSIGN_OR_RETURN(RedisStream stream, RedisStream::FindOrMake(call, 1));
-  if (options.only_old && stream.is_new()) {
-    call.reply.Null();
-    return Status::Ok();
-  }
+  if (options.only_old && stream.is_new()) return call.ReplyNull();
   ORRERY_ASSIGN_OR_RETURN(const RedisStreamId added, NewId(call, wanted, stream.last()));
   ORRERY_RETURN_IF_ERROR(stream.Add(added, std::span(call.words).subspan(at)));
   ORRERY_RETURN_IF_ERROR(Trim(stream, options).status());
@@ -222,17 +219,14 @@ Status Range(RedisCall& call) {
     ORRERY_ASSIGN_OR_RETURN(count, RequireInteger(call[at + 1]));
   }
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisStream> stream, RedisStream::Find(call, 1));
-  std::vector<RedisStream::Entry> entries;
-  const TrashOnExit free_entries(call.trash(), entries);
-  if (stream && count.value_or(1) > 0) {
-    if (count) query.limit = static_cast<uint32_t>(std::min<int64_t>(*count, query.limit));
-    ORRERY_ASSIGN_OR_RETURN(entries, stream->Entries(query));
-  }
-  if (!stream || count.value_or(1) > 0) {
-    ReplyStreamEntries(call.reply, entries);
-  } else {
+  if (stream && count.value_or(1) <= 0) {
     call.reply.NullArray();
+    return Status::Ok();
   }
+  if (count) query.limit = static_cast<uint32_t>(std::min<int64_t>(*count, query.limit));
+  ORRERY_ASSIGN_OR_RETURN(auto entries, stream ? stream->Entries(query) : std::vector<RedisStream::Entry>());
+  const TrashOnExit free_entries(call.trash(), entries);
+  ReplyStreamEntries(call.reply, entries);
   return Status::Ok();
 }
 

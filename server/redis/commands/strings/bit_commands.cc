@@ -29,8 +29,7 @@ Status Get(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const uint64_t index, ParseBitOffset(call[2]));
   ORRERY_ASSIGN_OR_RETURN(RedisString string, RedisString::Find(call, 1));
   ORRERY_ASSIGN_OR_RETURN(const Bytes byte, string.Read(index / kByteBits, 1));
-  call.reply.Integer(BitAt(byte, index % kByteBits) ? 1 : 0);
-  return Status::Ok();
+  return call.ReplyInteger(BitAt(byte, index % kByteBits) ? 1 : 0);
 }
 
 Status Set(RedisCall& call) {
@@ -99,8 +98,7 @@ Status Count(RedisCall& call) {
         count += CountBits(piece, begin, end);
         return true;
       }));
-  call.reply.Integer(static_cast<int64_t>(count));
-  return Status::Ok();
+  return call.ReplyInteger(count);
 }
 
 /// BITPOS.
@@ -123,8 +121,7 @@ Status Locate(RedisCall& call) {
     if (at < end) found = static_cast<int64_t>(first + at);
     return at == end;
   }));
-  call.reply.Integer(found);
-  return Status::Ok();
+  return call.ReplyInteger(found);
 }
 
 /// BITOP: missing keys are empty, and zeros follow the shorter strings.

@@ -86,8 +86,7 @@ void TellPlaces(const Options& options, std::vector<Match> matches, size_t lengt
     }
     if (options.lengths) reply.Integer(static_cast<int64_t>(match.length));
   }
-  reply.Bulk("len");
-  reply.Integer(static_cast<int64_t>(length));
+  reply.Field("len", length);
 }
 
 Status Run(RedisCall& call) {
@@ -108,13 +107,8 @@ Status Run(RedisCall& call) {
   std::vector<Match> matches = MatchesOf(a, b);
   Bytes common;
   for (auto match = matches.rbegin(); match != matches.rend(); ++match) common += a.substr(match->a, match->length);
-  if (options.places) {
-    TellPlaces(options, std::move(matches), common.size(), call.reply);
-  } else if (options.length) {
-    call.reply.Integer(static_cast<int64_t>(common.size()));
-  } else {
-    call.reply.Bulk(common);
-  }
+  if (!options.places) return options.length ? call.ReplyInteger(common.size()) : call.ReplyBulk(common);
+  TellPlaces(options, std::move(matches), common.size(), call.reply);
   return Status::Ok();
 }
 

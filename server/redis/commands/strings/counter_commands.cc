@@ -22,8 +22,7 @@ Status Add(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const int64_t sum, AddIntegers(number, subtracts ? -change : change));
   record.value = std::to_string(sum);
   ORRERY_RETURN_IF_ERROR(call.PutString(call.Place(1), record));
-  call.reply.Integer(sum);
-  return Status::Ok();
+  return call.ReplyInteger(sum);
 }
 
 Status IncrementByFloat(RedisCall& call) {
@@ -31,8 +30,7 @@ Status IncrementByFloat(RedisCall& call) {
   RedisRecord record = std::move(old).value_or(RedisRecord{.value = "0"});
   ORRERY_ASSIGN_OR_RETURN(record.value, AddDecimals(record.value, call[2]));
   ORRERY_RETURN_IF_ERROR(call.PutString(call.Place(1), record));
-  call.reply.Bulk(record.value);
-  return Status::Ok();
+  return call.ReplyBulk(record.value);
 }
 
 constexpr RedisCommand kCommands[] = {

@@ -51,8 +51,7 @@ Status PfAdd(RedisCall& call) {
     YieldAfterWork(1);
   }
   if (changed) ORRERY_RETURN_IF_ERROR(PutSketch(call, record, sketch));
-  call.reply.Integer(changed ? 1 : 0);
-  return Status::Ok();
+  return call.ReplyInteger(changed ? 1 : 0);
 }
 
 /// Uses a cached estimate but never stores one: a replicated write costs far more than the computation.
@@ -64,16 +63,14 @@ Status PfCount(RedisCall& call) {
     ORRERY_ASSIGN_OR_RETURN(const HyperLogLog all, UnionOfSketches(call, record));
     estimate = all.Estimate();
   }
-  call.reply.Integer(*estimate);
-  return Status::Ok();
+  return call.ReplyInteger(*estimate);
 }
 
 Status PfMerge(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> record, FindSketch(call, 1));
   ORRERY_ASSIGN_OR_RETURN(const HyperLogLog all, UnionOfSketches(call, record));
   ORRERY_RETURN_IF_ERROR(PutSketch(call, record, all));
-  call.reply.Ok();
-  return Status::Ok();
+  return call.ReplyOk();
 }
 
 constexpr RedisCommand kHyperLogLogCommands[] = {

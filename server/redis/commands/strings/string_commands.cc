@@ -10,8 +10,7 @@ namespace orrery {
 namespace {
 
 Status TellValue(RedisCall& call, const std::optional<RedisRecord>& record) {
-  record ? call.reply.Bulk(record->value) : call.reply.Null();
-  return Status::Ok();
+  return record ? call.ReplyBulk(record->value) : call.ReplyNull();
 }
 
 /// What stands behind key and value of SET, or behind the key of GETEX.
@@ -70,8 +69,7 @@ Status Set(RedisCall& call) {
   if (options.keeps_expiry && old) record.expires_ms = old->expires_ms;
   if (sets) ORRERY_RETURN_IF_ERROR(call.PutString(place, std::move(record)));
   if (options.get) return TellValue(call, old);
-  sets ? call.reply.Ok() : call.reply.Null();
-  return Status::Ok();
+  return sets ? call.ReplyOk() : call.ReplyNull();
 }
 
 /// SETEX and PSETEX.
@@ -79,20 +77,18 @@ Status SetExpiring(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const uint64_t expires_ms,
                           ParsePositiveMoment(call, RedisMoment::OfCommand(call.command.name), call[2]));
   ORRERY_RETURN_IF_ERROR(call.PutString(call.Place(1), {.expires_ms = expires_ms, .value = call[3]}));
-  call.reply.Ok();
-  return Status::Ok();
+  return call.ReplyOk();
 }
 
 Status SetIfNew(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisRecord> old, call.transaction.Find(call.Place(1)));
   if (!old) ORRERY_RETURN_IF_ERROR(call.PutString(call.Place(1), {.value = call[2]}));
-  call.reply.Integer(old ? 0 : 1);
-  return Status::Ok();
+  return call.ReplyInteger(old ? 0 : 1);
 }
 
 Status Get(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const RedisString string, RedisString::Find(call, 1));
-  return string.exists() ? string.Tell(0, string.size()) : TellValue(call, std::nullopt);
+  return string.exists() ? string.Tell(0, string.size()) : call.ReplyNull();
 }
 
 Status GetSet(RedisCall& call) {
@@ -138,25 +134,19 @@ Status GetMany(RedisCall& call) {
 
 /// MSET and MSETNX.
 Status SetMany(RedisCall& call) {
-  if (call.size() % 2 == 0) {
-    return RedisWrongCount(call.command);
-  }
+  if (call.size() % 2 == 0) return RedisWrongCount(call.command);
   const bool only_new = call.command.name == "msetnx";
   if (only_new) {
     std::vector<Bytes> places = call.Places(1, 2);
     const TrashOnExit free_places(call.trash(), places);
     ORRERY_ASSIGN_OR_RETURN(auto records, call.transaction.FindAll(places, RedisTransaction::Need::kHeads));
     const TrashOnExit free_records(call.trash(), records);
-    if (!records.empty()) {
-      call.reply.Integer(0);
-      return Status::Ok();
-    }
+    if (!records.empty()) return call.ReplyInteger(0);
   }
   for (size_t i = 1; i < call.size(); i += 2) {
     ORRERY_RETURN_IF_ERROR(call.PutString(call.Place(i), {.value = call[i + 1]}));
   }
-  only_new ? call.reply.Integer(1) : call.reply.Ok();
-  return Status::Ok();
+  return only_new ? call.ReplyInteger(1) : call.ReplyOk();
 }
 
 Status Append(RedisCall& call) {
@@ -168,8 +158,7 @@ Status Append(RedisCall& call) {
 
 Status Length(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const RedisString string, RedisString::Find(call, 1));
-  call.reply.Integer(static_cast<int64_t>(string.size()));
-  return Status::Ok();
+  return call.ReplyInteger(string.size());
 }
 
 Status GetRange(RedisCall& call) {
@@ -189,8 +178,7 @@ Status SetRange(RedisCall& call) {
     ORRERY_RETURN_IF_ERROR(string.Write(static_cast<uint64_t>(offset), call[3]));
     ORRERY_RETURN_IF_ERROR(string.Save());
   }
-  call.reply.Integer(static_cast<int64_t>(string.size()));
-  return Status::Ok();
+  return call.ReplyInteger(string.size());
 }
 
 constexpr RedisCommand kCommands[] = {
