@@ -88,7 +88,8 @@ TEST_CASE("Redis large values: a part of a string of up to 512 MiB costs a page 
   for (const auto& [words, reply] : parts) CHECK(CostOf(client, words, reply).bytes <= 5 * kRedisPageBytesMax);
   CHECK(client({"bitpos", "k", "1", "5000000"}) == ":4294967295\r\n");
   for (const RespCommand& words : {RespCommand{"append", "k", "x"}, {"setrange", "k", "536870911", "xx"}}) {
-    CHECK(client.Together({&words, 1}) == "-ERR string exceeds maximum allowed size (proto-max-bulk-len)\r\n");
+    CHECK(client.Together({&words, 1}) ==
+          "-ERR string exceeds maximum allowed size (proto-max-bulk-len): the limit is 512 MiB\r\n");
   }
   client.shared.has_version_3 = [] { return false; };
   const RespCommand far = {"setbit", "other", "100000000", "1"};

@@ -131,6 +131,7 @@ enum RedisFlag : uint32_t {
   kRedisAwaitsStream = 32768,
   kRedisRedelivers = 65536,  ///< A pop that can be undone if its client does not confirm it (redelivery.h).
   kRedisPublishes = 131072,
+  kRedisKeyOptions = 262144,  ///< Its options may name further keys, which KeysIn() leaves out.
 };
 
 struct RedisCommand {

@@ -271,8 +271,8 @@ Status Run(RedisCall& call) {
 }
 
 constexpr RedisCommand kCommands[] = {
-    {"sort", -2, kRedisWrites | kRedisPushes, Run, 1, 1, 1},
-    {"sort_ro", -2, kRedisReads, Run, 1, 1, 1},
+    {"sort", -2, kRedisWrites | kRedisPushes | kRedisKeyOptions, Run, 1, 1, 1},
+    {"sort_ro", -2, kRedisReads | kRedisKeyOptions, Run, 1, 1, 1},
 };
 
 }  // namespace

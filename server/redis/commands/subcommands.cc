@@ -7,6 +7,10 @@
 namespace orrery {
 namespace {
 
+constexpr std::string_view kContainersWithHelp[] = {"acl", "function", "object", "script", "xgroup", "xinfo"};
+constexpr std::string_view kOtherContainers[] = {"client", "cluster", "command",  "config", "latency",
+                                                 "memory", "pubsub",  "sentinel", "slowlog"};
+
 std::string ContainerName(const RedisCall& call) {
   std::string name(call.command.name);
   std::ranges::transform(name, name.begin(), [](char letter) { return static_cast<char>(letter - 'a' + 'A'); });
@@ -44,15 +48,15 @@ Status RunRedisSubcommand(RedisCall& call, std::span<const RedisSubcommand> subc
 }
 
 bool HasRedisSubcommands(const RedisCommand& command) {
-  constexpr std::string_view kContainers[] = {"acl",      "client",   "cluster", "command", "config",
-                                              "function", "latency",  "memory",  "object",  "pubsub",
-                                              "script",   "sentinel", "slowlog", "xgroup",  "xinfo"};
-  return command.first_key != 1 && std::ranges::count(kContainers, command.name) != 0;
+  return command.first_key != 1 &&
+         std::ranges::count(kContainersWithHelp, command.name) + std::ranges::count(kOtherContainers, command.name) !=
+             0;
 }
 
 Status RedisBadSubcommand(const RedisCall& call) {
-  return RedisError("ERR unknown subcommand or wrong number of arguments for '" + EchoedWord(call[1]) + "'. Try " +
-                    ContainerName(call) + " HELP.");
+  const bool has_help = std::ranges::count(kContainersWithHelp, call.command.name) != 0;
+  return RedisError("ERR unknown subcommand or wrong number of arguments for '" + EchoedWord(call[1]) + "'." +
+                    (has_help ? " Try " + ContainerName(call) + " HELP." : ""));
 }
 
 }  // namespace orrery

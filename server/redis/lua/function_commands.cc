@@ -31,6 +31,7 @@ Result<LibraryPointer> CompileLibrary(RedisCall& call, const Bytes& code) {
 Status CallFunction(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<StoredFunction> function, ReadFunction(call.transaction, call[1]));
   if (!function) return RedisError("ERR Function not found");
+  if (!ParseInteger(call[2])) return RedisError("ERR Bad number of keys provided");
   ORRERY_ASSIGN_OR_RETURN(const size_t key_count, ParseScriptKeyCount(call));
   const bool is_read_only = (function->flags & lua::kNoWrites) != 0;
   if (!is_read_only && (call.command.flags & kRedisWrites) == 0) {
@@ -76,7 +77,8 @@ Status DeleteLibrary(RedisCall& call) {
 }
 
 Status FlushLibraries(RedisCall& call) {
-  if (call.size() > 3 || (call.size() == 3 && !IsWord(call[2], "SYNC") && !IsWord(call[2], "ASYNC"))) {
+  if (call.size() > 3) return RedisBadSubcommand(call);
+  if (call.size() == 3 && !IsWord(call[2], "SYNC") && !IsWord(call[2], "ASYNC")) {
     return RedisError("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
   }
   call.reply.Ok();

@@ -28,6 +28,8 @@ void UnpackRegistration(lua_State* state) {
     lua_rawget(state, 1);
   }
   lua_remove(state, 1);
+  if (lua_isnil(state, kNameAt)) luaL_error(state, "redis.register_function must get a function name argument");
+  if (lua_isnil(state, kCallbackAt)) luaL_error(state, "redis.register_function must get a callback argument");
 }
 
 uint32_t FlagsOfRegistration(lua_State* state) {
@@ -60,21 +62,32 @@ int RegisterFunction(lua_State* state) {
   Interpreter::Scratch& scratch = interpreter.scratch();
   if (!scratch.is_in_library)
     return luaL_error(state, "redis.register_function can only be called on FUNCTION LOAD command");
-  if (lua_gettop(state) == 1 && lua_istable(state, 1)) {
+  const bool is_named = lua_gettop(state) == 1;
+  if (is_named && !lua_istable(state, 1)) {
+    return luaL_error(state, "calling redis.register_function with a single argument is only applicable to Lua table");
+  }
+  if (is_named) {
     UnpackRegistration(state);
   } else if (lua_gettop(state) != 2) {
     return luaL_error(state, "wrong number of arguments to redis.register_function");
   }
   lua_settop(state, kFlagsAt);
+  if (lua_isstring(state, kNameAt) == 0) {
+    return luaL_error(state, "%s to redis.register_function must be a string",
+                      is_named ? "function_name argument given" : "first argument");
+  }
   const ByteView name = BytesAt(state, kNameAt);
   interpreter.Spend(20 + name.size());
   if (!IsValidName(name)) return luaL_error(state, "Function %s", kNameRule);
-  if (!lua_isfunction(state, kCallbackAt))
-    return luaL_error(state, "the callback given to redis.register_function must be a function");
+  if (!lua_isfunction(state, kCallbackAt)) {
+    return luaL_error(state, "%s to redis.register_function must be a function",
+                      is_named ? "callback argument given" : "second argument");
+  }
   const bool is_described = !lua_isnil(state, kDescriptionAt);
   const ByteView description = BytesAt(state, kDescriptionAt);
   if (is_described && (lua_isstring(state, kDescriptionAt) == 0 || description.size() > kDescriptionBytesMax)) {
-    return luaL_error(state, "the description given to redis.register_function must be a string of at most 1024 bytes");
+    return luaL_error(state,
+                      "description argument given to redis.register_function must be a string of at most 1024 bytes");
   }
   const uint32_t flags = FlagsOfRegistration(state);
   if (!scratch.wanted.empty()) {

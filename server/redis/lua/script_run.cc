@@ -39,6 +39,13 @@ ByteView TakeUpTo(ByteView& line, char separator) {
   return word;
 }
 
+/// As Redis reads a word that ends in quotes: name="a" and "name=a" both mean name=a.
+Bytes WithoutQuotes(ByteView word) {
+  const size_t open = word.find_first_of("\"'");
+  if (open == ByteView::npos || open + 1 == word.size() || word.back() != word[open]) return Bytes(word);
+  return Bytes(word.substr(0, open)).append(word.substr(open + 1, word.size() - open - 2));
+}
+
 /// Takes "#!lua flags=..." off `text`, but for the end of its line. Returns whether it forbids writes.
 Result<bool> TakeShebang(ByteView& text) {
   if (!text.starts_with("#!")) return false;
@@ -83,17 +90,18 @@ Result<Bytes> LibraryNameIn(ByteView code) {
   if (const ByteView engine = TakeUpTo(line, ' '); !IsWord(engine, "LUA")) {
     return RedisError("ERR Engine '" + EchoedWord(engine) + "' not found");
   }
-  std::optional<ByteView> name;
+  std::optional<Bytes> name;
   while (!line.empty()) {
-    const ByteView option = TakeUpTo(line, ' ');
+    const Bytes option = WithoutQuotes(TakeUpTo(line, ' '));
     if (option.empty()) continue;
-    if (name || !IsWord(option.substr(0, 5), "NAME="))
+    if (!IsWord(option.substr(0, 5), "NAME="))
       return RedisError("ERR Invalid metadata value given: " + EchoedWord(option));
+    if (name) return RedisError("ERR Invalid metadata value, name argument was given multiple times");
     name = option.substr(5);
   }
   if (!name) return RedisError("ERR Library name was not given");
   if (!lua::IsValidName(*name)) return RedisError(Bytes("ERR Library ") + lua::kNameRule);
-  return Bytes(*name);
+  return *name;
 }
 
 ScriptRun::ScriptRun(RedisCall& call)

@@ -26,7 +26,11 @@ TEST_CASE("Redis functions: a library that is refused changes nothing") {
         {Returning("new", "1") + Returning("new", "1"), "ERR Function new already exists"},
         {Returning("two words", "1"), "Function names can only contain"},
         {"redis.call('set', 'k', 1)", "commands can only be called by a function"},
-        {"redis.register_function('new', 1)", "must be a function"},
+        {"redis.register_function('new', 1)", "second argument to redis.register_function must be a function"},
+        {"redis.register_function(nil, type)", "first argument to redis.register_function must be a string"},
+        {"redis.register_function('new')", "only applicable to Lua table"},
+        {"redis.register_function{callback=type}", "must get a function name argument"},
+        {"redis.register_function{function_name='new'}", "must get a callback argument"},
         {"redis.register_function{function_name='new', callback=type, flags={'x'}}", "unknown flag"},
         {"redis.register_function{function_name='new', callback=type, x=1}", "unknown argument"},
         {"for i = 1, 5000 do redis.register_function('f' .. i, type) end", "at most 4096 functions"},
@@ -38,6 +42,17 @@ TEST_CASE("Redis functions: a library that is refused changes nothing") {
     CHECK(rig.Ask({"FCALL", "F", "1", "key", "word"}).ToString() == "[key word]");
     CHECK(rig.Ask({"FCALL", "new", "0"}).text == "ERR Function not found");
     CHECK(rig.Rows().size() == 4);
+  });
+}
+
+TEST_CASE("Redis functions: the name of a library may stand in quotes") {
+  WithRedis(RedisBackend::kEmbedded, [](const RedisRig& rig) {
+    for (const Bytes name : {"\"a\"", "'a'"}) CHECK(LoadLibrary(rig, name, Returning("f", "1")) == "a");
+    for (const Bytes name : {"\"a", "\"", "\"\"", "'a\""}) {
+      CHECK(LoadLibrary(rig, name, Returning("f", "1")).find("Library names can only contain") != Bytes::npos);
+    }
+    CHECK(LoadLibrary(rig, "a name=b", "").find("given multiple times") != Bytes::npos);
+    CHECK(rig.Ask({"FCALL", "f", "x"}).text == "ERR Bad number of keys provided");
   });
 }
 

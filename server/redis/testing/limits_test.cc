@@ -8,6 +8,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "runtime/stream.h"
+#include "server/redis/commands/dump/packs.h"
 #include "server/redis/session/session.h"
 #include "server/redis/testing/service_fixture.h"
 
@@ -126,6 +127,62 @@ TEST_CASE("Redis limits: commands are small until AUTH has succeeded") {
     CHECK(visit.TakeAnswer(rig.After()).value().Is(large));
   };
   WithRedis(RedisBackend::kCluster, story, "secret");
+}
+
+TEST_CASE("Redis limits: a client that is still sending a word that is too long gets the error") {
+  WithRedis(RedisBackend::kEmbedded, [](const RedisRig& rig) {
+    const auto make_session = [&] { return std::make_unique<RedisCommandSession>(rig.service); };
+    const auto listener = RedisDoor::Open(rig.runtime, "0.0.0.0:7000", make_session,
+                                          {.connection = {.limits = {.argument_bytes_max = 1000}}});
+    RedisVisit visit = RedisVisit::Open(rig.runtime, "node2:7000", rig.After()).value();
+    CHECK(visit.Ask({"SET", "k", Bytes(1000, 'x')}, rig.After()).value().Is("OK"));
+    const Bytes payload = rig.Ask({"DUMP", "k"}).text;
+    CHECK(visit.Ask({"RESTORE", "copy", "0", payload}, rig.After()).value().Is("OK"));
+    CHECK(visit.Send({{"SET", "k", Bytes(4 << 20, 'x')}, {"DEL", "k"}}, rig.After()).ok());
+    CHECK(visit.TakeAnswer(rig.After()).value().text.ends_with("an argument may have at most 1000 bytes"));
+    CHECK_FALSE(visit.TakeAnswer(rig.After()).ok());
+    CHECK(rig.Ask({"EXISTS", "k", "copy"}).number == 2);
+  });
+}
+
+TEST_CASE("Redis INFO: errors are counted by kind and by command, until CONFIG RESETSTAT") {
+  WithEachRedis([](const RedisRig& rig) {
+    rig.Ask({"SET", "k", "v"});
+    for (const RedisWords& words : RedisCommands{{"LPUSH", "k", "v"}, {"LPUSH", "k"}, {"NOSUCH"}, {"GET"}})
+      rig.Ask(words);
+    const Bytes info = rig.Ask({"INFO", "everything"}).text;
+    for (const Bytes field :
+         {"total_error_replies:4\r", "errorstat_ERR:count=3\r", "errorstat_WRONGTYPE:count=1\r",
+          "cmdstat_lpush:calls=1,", "rejected_calls=1,failed_calls=1\r", "cmdstat_get:calls=0,", "used_cpu_user:"}) {
+      CHECK_MESSAGE(info.find(field) != Bytes::npos, field);
+    }
+    CHECK(rig.Ask({"CONFIG", "RESETSTAT"}).Is("OK"));
+    CHECK(rig.Ask({"INFO", "errorstats"}).text == "# Errorstats\r\n");
+  });
+}
+
+TEST_CASE("Redis RESTORE: a listpack may have either width of a trailer") {
+  for (const size_t size : {16377, 16378, 16379, 2097146}) {
+    ListpackWriter writer;
+    writer.Add(Bytes(size, 'x'));
+    writer.AddInteger(7);
+    const Bytes older = writer.Finish();
+    constexpr size_t kBeforeValue = 6 + 5;
+    Bytes newer = older;
+    const bool is_padded = older[kBeforeValue + size] == '\0';
+    CHECK(is_padded == (size == 16378 || size == 2097146));
+    if (is_padded) {
+      newer.erase(kBeforeValue + size, 1);
+      newer[kBeforeValue + size] &= 127;
+      --newer.front();
+    }
+    for (const Bytes& bytes : {older, newer}) {
+      RdbPackReader reader(RdbPack::kListpack, bytes);
+      CHECK(reader.Next().size() == size);
+      CHECK(reader.NextInteger() == 7);
+      CHECK((reader.ok() && reader.AtEnd()));
+    }
+  }
 }
 
 TEST_CASE("Redis limits: subscribers and blocked clients are not idle") {

@@ -18,8 +18,8 @@ TEST_CASE("Redis: a string grows beyond the 8 MiB that any cluster takes at once
     CHECK(redis("APPEND k w") == ":" + std::to_string(kValueBytesMax + 1));
     CHECK(redis("GETRANGE k 8388606 -1") == "$3 vvw");
     CHECK(redis("SETRANGE k 536870911 x") == ":536870912");
-    CHECK(redis("APPEND k y") == "-ERR string exceeds maximum allowed size (proto-max-bulk-len)");
-    CHECK(redis("CONFIG GET proto-max-bulk-len") == "*2 $18 proto-max-bulk-len $7 " + std::to_string(kValueBytesMax));
+    CHECK(redis("APPEND k y") == "-ERR string exceeds maximum allowed size (proto-max-bulk-len): the limit is 512 MiB");
+    CHECK(redis("CONFIG GET proto-max-bulk-len") == "*2 $18 proto-max-bulk-len $8 16777216");
     CHECK(redis("STRLEN k") == ":536870912");
   });
 }

@@ -26,7 +26,8 @@ void DescribeCommand(const RedisCommand& command, RespWriter& reply) {
   for (const auto& [flag, name] : kNames) {
     if ((command.flags & flag) != 0) flags.push_back(name);
   }
-  if (command.counted_at != 0 || !command.halved_behind.empty()) flags.emplace_back("movablekeys");
+  const bool has_key_options = (command.flags & kRedisKeyOptions) != 0;
+  if (command.counted_at != 0 || !command.halved_behind.empty() || has_key_options) flags.emplace_back("movablekeys");
   if (IsPubSubCommand(command)) flags.emplace_back("pubsub");
   reply.Array(10);
   reply.Bulk(command.name);
@@ -37,14 +38,28 @@ void DescribeCommand(const RedisCommand& command, RespWriter& reply) {
   for (int part = 0; part < 4; ++part) reply.Set(0);  // ACL categories, tips, key specifications, subcommands.
 }
 
+/// The index of the key behind the last STORE or STOREDIST of SORT or GEORADIUS. 0: there is none.
+size_t TargetIn(const RedisCommand& command, std::span<const Bytes> words) {
+  if ((command.flags & kRedisKeyOptions) == 0 || (command.flags & kRedisWrites) == 0) return 0;
+  size_t target = 0;
+  for (auto i = static_cast<size_t>(-command.arity); i + 1 < words.size(); ++i) {
+    const bool stores = IsWord(words[i], "STORE") || IsWord(words[i], "STOREDIST");
+    if (stores || IsWord(words[i], "BY") || IsWord(words[i], "GET")) ++i;
+    if (stores) target = i;
+  }
+  return target;
+}
+
 Status TellKeys(RedisCall& call) {
   const RedisCommand* command = call.size() > 2 ? call.shared.commands.Find(ToLower(call[2])) : nullptr;
   if (command == nullptr) return RedisError("ERR Invalid command specified");
   if (!command->TakesWords(call.size() - 2)) return RedisError("ERR Invalid number of arguments specified for command");
-  const std::vector<size_t> keys = command->KeysIn(std::span(call.words).subspan(2));
-  if (keys.empty()) return RedisError("ERR The command has no key arguments");
+  const std::span<const Bytes> words = std::span(call.words).subspan(2);
+  std::vector<size_t> keys = command->KeysIn(words);
+  if (const size_t target = TargetIn(*command, words); target != 0) keys.push_back(target);
+  if (keys.empty() && (command->flags & kRedisScript) == 0) return RedisError("ERR The command has no key arguments");
   call.reply.Array(keys.size());
-  for (const size_t key : keys) call.reply.Bulk(call[key + 2]);
+  for (const size_t key : keys) call.reply.Bulk(words[key]);
   return Status::Ok();
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "server/redis/commands/admin/commands.h"
 #include "server/redis/commands/admin/monitor.h"
@@ -16,7 +17,7 @@ namespace {
 constexpr std::pair<std::string_view, std::string_view> kFixedSettings[] = {
     {"appendfsync", "always"},          {"appendonly", "yes"}, {"databases", "16"},
     {"latency-monitor-threshold", "0"}, {"maxmemory", "0"},    {"maxmemory-policy", "noeviction"},
-    {"proto-max-bulk-len", "8388608"},  {"save", ""},          {"timeout", "43200"},
+    {"proto-max-bulk-len", "16777216"}, {"save", ""},          {"timeout", "43200"},
 };
 
 struct NumberSetting {
@@ -31,6 +32,8 @@ constexpr NumberSetting kNumberSettings[] = {
     {"slowlog-log-slower-than", &RedisMonitor::slow_micros, -1, INT64_MAX},
     {"slowlog-max-len", &RedisMonitor::slow_entries_max, 0, 1024},
 };
+
+static_assert(RespLimits().argument_bytes_max == 16777216, "proto-max-bulk-len reports this limit");
 
 constexpr std::string_view kEventSettingName = "notify-keyspace-events";
 
@@ -68,8 +71,12 @@ Status UnsupportedConfig() {
 Status SetSettings(RedisCall& call) {
   std::optional<RedisEventFlags> flags;
   std::optional<int64_t> numbers[std::size(kNumberSettings)];
+  std::set<Bytes> named;
   for (size_t i = 2; i < call.size(); i += 2) {
     const Bytes name = ToLower(call[i]);
+    if (!named.insert(name).second) return RedisError("ERR CONFIG SET failed: duplicate parameter " + EchoedWord(name));
+    const std::pair<std::string_view, std::string_view> wanted(name, call[i + 1]);
+    if (std::ranges::count(kFixedSettings, wanted) != 0) continue;  // It has that value already.
     if (name == kEventSettingName) {
       ORRERY_ASSIGN_OR_RETURN(flags, RedisEventFlags::Parse(call[i + 1]));
       continue;

@@ -1,6 +1,7 @@
 #include "server/redis/commands/dump/packs.h"
 
 #include <algorithm>
+#include <bit>
 
 #include "runtime/fiber/long_work.h"
 #include "server/redis/commands/arguments.h"
@@ -15,9 +16,14 @@ constexpr size_t kZiplistHeadBytes = 10;
 constexpr uint8_t kListpackString32 = 0xf0;
 constexpr uint8_t kListpackInteger64 = 0xf4;
 
-/// An entry of a listpack ends with its length, seven bits to a byte.
+/// An entry of a listpack ends with its length, seven bits to a byte. This is the fewest bytes that hold it.
 size_t TrailerBytesOf(size_t entry_bytes) {
-  return entry_bytes <= 127 ? 1 : entry_bytes < 16383 ? 2 : entry_bytes < 2097151 ? 3 : entry_bytes < 268435455 ? 4 : 5;
+  return (static_cast<size_t>(std::bit_width(entry_bytes | 1)) + 6) / 7;
+}
+
+/// Before Redis 8.8 and Valkey 9.1, the trailers of these lengths began with a needless zero.
+bool HasPaddedTrailer(size_t entry_bytes) {
+  return entry_bytes == 16383 || entry_bytes == 2097151 || entry_bytes == 268435455;
 }
 
 }  // namespace
@@ -55,7 +61,8 @@ Bytes RdbPackReader::NextOfListpack() {
   } else {
     is_malformed_ = true;
   }
-  in_.Raw(TrailerBytesOf(before - in_.remaining()));
+  const size_t entry_bytes = before - in_.remaining();
+  if (in_.Raw(TrailerBytesOf(entry_bytes)).starts_with('\0') && HasPaddedTrailer(entry_bytes)) in_.Fixed8();
   return entry;
 }
 
@@ -90,7 +97,7 @@ int64_t RdbPackReader::NextInteger() {
 
 void ListpackWriter::EndEntry(size_t begin) {
   const size_t bytes = entries_.size() - begin;
-  const size_t trailer = TrailerBytesOf(bytes);
+  const size_t trailer = TrailerBytesOf(bytes) + (HasPaddedTrailer(bytes) ? 1 : 0);  // As Redis 7 reads it.
   for (size_t i = 0; i < trailer; ++i)
     entries_ += static_cast<char>((bytes >> 7 * (trailer - 1 - i) & 127) | (i > 0 ? 128 : 0));
   ++count_;

@@ -228,9 +228,9 @@ Status SearchArea(RedisCall& call) {
 }
 
 constexpr RedisCommand kGeoSearchCommands[] = {
-    {"georadius", -6, kRedisWrites | kRedisPushes, SearchArea, 1, 1, 1},
+    {"georadius", -6, kRedisWrites | kRedisPushes | kRedisKeyOptions, SearchArea, 1, 1, 1},
     {"georadius_ro", -6, kRedisReads, SearchArea, 1, 1, 1},
-    {"georadiusbymember", -5, kRedisWrites | kRedisPushes, SearchArea, 1, 1, 1},
+    {"georadiusbymember", -5, kRedisWrites | kRedisPushes | kRedisKeyOptions, SearchArea, 1, 1, 1},
     {"georadiusbymember_ro", -5, kRedisReads, SearchArea, 1, 1, 1},
     {"geosearch", -7, kRedisReads, SearchArea, 1, 1, 1},
     {"geosearchstore", -8, kRedisWrites | kRedisPushes, SearchArea, 1, 2, 1},

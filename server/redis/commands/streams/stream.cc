@@ -16,7 +16,8 @@ Result<Bytes> EncodeWords(std::span<const Bytes> words) {
   Bytes bytes;
   Encoder encoder(bytes);
   for (const Bytes& word : words) {
-    if (bytes.size() > kValueBytesMax) return RedisError("ERR the stream entry exceeds the maximum size of a value");
+    if (bytes.size() > kValueBytesMax)
+      return RedisError("ERR the stream entry exceeds the maximum size of a value, 8 MiB");
     encoder.LengthPrefixed(word);
     YieldAfterWork(WorkOfBytes(word.size()));
   }

@@ -37,7 +37,8 @@ bool MayHavePages(const RedisCall& call, const Bytes& place) {
 Status CheckStringSize(const RedisCall& call, const Bytes& place, uint64_t size) {
   if (size <= kValueBytesMax || (size <= kRedisStringBytesMax && MayHavePages(call, place))) return Status::Ok();
   const Bytes words = "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
-  if (size > kRedisStringBytesMax || call.shared.HasVersion3()) return RedisError(words);
+  if (size > kRedisStringBytesMax) return RedisError(words + ": the limit is 512 MiB");
+  if (call.shared.HasVersion3()) return RedisError(words + ": the limit is 8 MiB for a key with such a long name");
   return call.shared.VersionRefusal(
       words + ": more than 8 MiB needs `orrery ctl upgrade finalize`, and redis.simple_layout off");
 }
