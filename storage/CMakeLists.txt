@@ -26,7 +26,7 @@ orrery_test(orrery_storage_test
 
 orrery_test(orrery_storage_sim_test
   SOURCES engine_conformance_test.cc engine_watch_test.cc large_value_test.cc row_observer_test.cc storage_sim_test.cc testing/sim_harness.cc
-    import_kill_test.cc rocks/compaction_guard_test.cc journal/journal_test.cc rocks/manifest_guard_test.cc
+    import_kill_test.cc rocks/compaction_guard_test.cc journal/held_rows_test.cc journal/journal_test.cc rocks/manifest_guard_test.cc
     rocks/point_read_test.cc rocks/write_pacer_test.cc
   LIBRARIES orrery_storage_testing orrery_sim_rocks orrery_sim_rocks_hooks)
 

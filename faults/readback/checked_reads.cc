@@ -136,7 +136,9 @@ class CheckedSnapshot final : public EngineSnapshot {
 
 bool ReadCheck::IsJudged(ColumnFamily family, ByteView key) const {
   if (log_rows_ == LogRows::kIgnored && journal::LogRow::Of(family, key)) return false;
-  if (deferred_rows_ == DeferredRows::kIgnored && journal::DeferredRow::Of(family, key)) return false;
+  // Deletions are never deferred.
+  const bool may_be_deferred = journal::DeferredRow::Of(family, key) && state_->Find(family, key) != nullptr;
+  if (deferred_rows_ == DeferredRows::kIgnored && may_be_deferred) return false;
   return !IsEnginesOwnRow(family, key) && !state_->IsBeingImported(family, key);
 }
 

@@ -21,7 +21,7 @@ orrery_library(orrery_region
 orrery_library(orrery_error_reply SOURCES error_reply.cc LIBRARIES orrery_region orrery_kv_api orrery_rpc)
 
 orrery_test(orrery_region_test
-  SOURCES inbox_test.cc helper_queue_test.cc log_claims_test.cc snapshot_stream_test.cc
+  SOURCES inbox_test.cc helper_queue_test.cc log_claims_test.cc old_entries_test.cc snapshot_stream_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_region orrery_storage_testing orrery_sim)
 
 foreach(name IN ITEMS entry envelope snapshot_message records)

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/journal/deferred_rows.h"
 #include "storage/journal/reader.h"
 #include "storage/key_codec.h"
 #include "storage/range_export.h"
@@ -30,7 +31,8 @@ Status ApplyPatiently(Runtime& runtime, Engine& engine, const WriteBatch& batch)
 }
 
 /// A store's life in small: two logs that grow, are applied and are cut, a third that rests, and snapshots that replace
-/// the rows. The engine is converted on the way. After each step its content is known.
+/// the rows. Applied indexes and write ids are deferred. The engine is converted on the way. After each step its
+/// content is known.
 class JournalHistory {
  public:
   static constexpr size_t kSteps = 60;
@@ -41,6 +43,7 @@ class JournalHistory {
 
   /// Goes on behind the last step that the engine holds, until the disk or the history ends.
   void Play(Runtime& runtime, Engine& engine, size_t last = kSteps) {
+    engine.DeferRows();
     for (size_t step = states_.size(); step <= last; ++step) {
       if (step >= kConvertedAt && !engine.StartJournal().ok()) return;
       if (!Step(runtime, engine, step).ok()) return;
@@ -122,12 +125,15 @@ class JournalHistory {
       batch.SetOrigins({&origin, 1});
       batch.Put(ColumnFamily::kData, "k" + std::to_string(step % 7), ByteView(applied).substr(1, 900));
       batch.SetOrigins({});
+      batch.Put(ColumnFamily::kRaft, RaftRecordKey(origin.region, RaftTag::kApplyState), std::to_string(step));
+      batch.Put(ColumnFamily::kMeta, journal::DeferredRow{origin.region, step % 4}.Key(), std::to_string(step));
       batch.Put(ColumnFamily::kWrite, "version " + std::to_string(step % 5), Bytes(6000, static_cast<char>(step)));
     } else if (!imports) {
       batch.Delete(ColumnFamily::kData, "k" + std::to_string(step % 7));
       // One log is cut early, the other only after it has left the journal.
       const size_t cut = step % 2 == 0 ? step - 2 : step - 26;
       if (cut < step) batch.Delete(ColumnFamily::kRaft, RaftEntryKey(RegionOf(cut), LogIndex(cut)));
+      if (step % 15 == 0) batch.DeleteRange(ColumnFamily::kMeta, kMachinePrefix, "u/n");
     }
     states_.push_back(states_.back());
     ApplyToModel(batch, states_.back());
@@ -135,6 +141,11 @@ class JournalHistory {
     if (!imports && step % 3 != 1 && step != kSteps) return Status::Ok();
     ORRERY_RETURN_IF_ERROR(engine.Sync());
     synced_ = step;
+    // Most rows stay deferred until a checkpoint or the crash.
+    if (step % 4 != 0) return Status::Ok();
+    for (const ColumnFamily family : {ColumnFamily::kMeta, ColumnFamily::kRaft}) {
+      if (!engine.Reveal({family, "", ""}).ok()) return Status::Ok();
+    }
     const bool is_current = Read(engine) == states_.back();
     CHECK((is_current || harness.disk().frozen()));
     return Status::Ok();
@@ -155,7 +166,8 @@ TEST_CASE(
   JournalHistory whole(0, encrypts);
   REQUIRE(whole.Boot(false, true));
   REQUIRE(whole.is_complete());
-  for (const char* probe : {"started", "checkpoint", "spilled", "value_referred_to", "row_read"}) {
+  for (const char* probe :
+       {"started", "checkpoint", "spilled", "value_referred_to", "row_read", "revealed", "revealed_by_checkpoint"}) {
     CHECK_MESSAGE(whole.harness.probes().hits[std::string("storage.journal.") + probe] > 0, std::string(probe));
   }
   CHECK(whole.harness.disk().done(sim::DiskOpKind::kRename, sim::PathClass::kWal) > 0);  // A segment was reused.

@@ -25,6 +25,7 @@ using journal::RecordKind;
 constexpr Duration kJournalRetryPause = milliseconds(1);
 /// What nobody syncs is written after one or two of these.
 constexpr Duration kKeeperPause = milliseconds(250);
+constexpr Duration kSlowRead = milliseconds(100);
 constexpr TunableSize kSpillStepRows("size.storage.spilled_rows", 1024);
 constexpr uint64_t kSpillStepBytes = uint64_t{1} << 20;
 /// Fewer live entries are no reason to keep segments whose space is due.
@@ -168,7 +169,8 @@ rocksdb::Status RocksJournal::Apply(const WriteBatch& batch) {
   }
   const bool defers = may_defer_ && deferred_.bytes() < limits.deferred_bytes &&
                       batch.size_bytes() <= batch.count() * kDeferringRowBytesMax;
-  sorted_.Sort(batch, held_, defers);
+  // Legal: any row may enter RocksDB at once.
+  sorted_.Sort(batch, held_, defers && !core_.runtime.probes.Buggify("storage.journal.not_deferred", 0.2));
   const Bytes patched = sorted_.has_log_rows() ? Bytes() : Patched(batch);
   const std::lock_guard lock(applying_);
   if (rocksdb::Status written = core_.Write(sorted_.for_tables(), RocksCore::WalUse::kBypass); !written.ok()) {
@@ -253,6 +255,8 @@ Result<std::vector<Bytes>> RocksJournal::ReadHeldEntries(RegionId region, LogInd
   }
   std::vector<Bytes> values(rows.size());
   if (rows.empty()) return values;
+  // Legal: a read may take any time, and a whole checkpoint may run meanwhile.
+  if (core_.runtime.probes.Buggify("storage.journal.slow_read", 0.01)) core_.runtime.scheduler.SleepFor(kSlowRead);
   Status read;
   core_.runtime.offload.Run(Lane::kRead, [&] {
     journal::SegmentFiles files(core_.runtime.disk, core_.options.folder);

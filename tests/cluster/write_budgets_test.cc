@@ -19,6 +19,12 @@ namespace {
 /// Three stores with a journal and the usual tick.
 class BudgetScene {
  public:
+  explicit BudgetScene(const EngineOptions& engine = {})
+      : cluster({.placement = true, .tune = [engine](StoreOptions& options) {
+                   options.region.tick = RegionOptions().tick;
+                   options.engine = engine;
+                 }}) {}
+
   void Tell(const std::function<void()>& story) {
     cluster.world().Filter({}, {}, [this](Channel channel, Bytes& frame) {
       const Result<Envelope> envelope = channel == Channel::kRaft ? DecodeEnvelope(frame) : Envelope();
@@ -66,10 +72,15 @@ class BudgetScene {
     return sum;
   }
 
-  Cluster cluster{{.placement = true, .tune = [](StoreOptions& options) {
-                     options.region.tick = RegionOptions().tick;
-                     options.engine = EngineOptions();
-                   }}};
+  /// Divides the raw keys "00" to "99", from the lowest on.
+  void SplitInto(uint64_t regions) const {
+    AdminClient admin(clients->runtime, clients->rpc, clients->kv);
+    for (uint64_t i = 1; i < regions; ++i) {
+      REQUIRE(admin.Split(RowKey(KeyMode::kRaw, {}, fmt::format("{:02}", i)), RegionId(100'000 + i), In()).ok());
+    }
+  }
+
+  Cluster cluster;
   const TransactionScene* clients = nullptr;
   uint64_t appends = 0;  ///< With their answers.
 };
@@ -115,10 +126,7 @@ TEST_CASE("Write budgets: rows and allocations of a put over 100 regions") {
   BudgetScene scene;
   scene.Tell([&] {
     KvClient& kv = scene.clients->kv;
-    AdminClient admin(scene.clients->runtime, scene.clients->rpc, kv);
-    for (uint64_t i = 1; i < kRegions; ++i) {
-      REQUIRE(admin.Split(RowKey(KeyMode::kRaw, {}, fmt::format("{:02}", i)), RegionId(100'000 + i), scene.In()).ok());
-    }
+    scene.SplitInto(kRegions);
     const auto write = [&](uint64_t rounds) {
       scene.Together(kClients, [&](size_t client) {
         Random random(client);
@@ -132,10 +140,58 @@ TEST_CASE("Write budgets: rows and allocations of a put over 100 regions") {
     const uint64_t allocations = scene.Sum("allocations");
     write(kRounds);
     scene.Sleep(milliseconds(400));
-    CHECK(scene.Sum("written_rows") - rows <= 6 * kClients * kRounds);
+    CHECK(scene.Sum("written_rows") - rows <= kClients * kRounds * 33 / 10);
     CHECK((scene.Sum("allocations") - allocations) / (kClients * kRounds) <= 50);
     CHECK(scene.Sum("journal_spilled_rows") == 0);
   });
+}
+
+TEST_CASE("Write budgets: logs are cut before a checkpoint moves their entries into RocksDB") {
+  constexpr uint64_t kRegions = 20;
+  constexpr uint64_t kRounds = 200;  // So many entries stay in a log that does not age.
+  EngineOptions engine;
+  SUBCASE("space is reclaimed") {
+    engine.reclaim_after = seconds(12);
+  }
+  SUBCASE("the journal fills") {
+    engine.write_buffer_bytes = 1 << 20;
+    engine.wal_bytes_max = 8 << 20;
+  }
+  BudgetScene scene(engine);
+  scene.Tell([&] {
+    scene.SplitInto(kRegions);
+    scene.Sleep(seconds(25));
+    const uint64_t spilled = scene.Sum("journal_spilled_rows");
+    const uint64_t checkpoints = scene.cluster.ProbeCount("storage.journal.checkpoint");
+    scene.Together(kRegions, [&](size_t region) {
+      scene.Sleep(milliseconds(5) * region);
+      for (uint64_t i = 0; i < kRounds; ++i, scene.Sleep(milliseconds(100))) {
+        REQUIRE(scene.clients->kv.Put(fmt::format("{:02}/{}", region, i), Bytes(100, 'v'), scene.In()).ok());
+      }
+    });
+    scene.Sleep(seconds(13));
+    CHECK(scene.cluster.ProbeCount("storage.journal.checkpoint") - checkpoints >= 3 * 2);
+    CHECK(scene.Sum("journal_spilled_rows") - spilled <= 3 * kRegions * kRounds / 10);  // Of three stores.
+  });
+}
+
+TEST_CASE("Write budgets: a leader reads no old entry on its loop for a follower that returns") {
+  Cluster cluster({.tune = [](StoreOptions& options) {
+    options.log.cache_bytes_max = 0;
+    options.region.raft.append_bytes_max = 1000;
+  }});
+  REQUIRE(cluster.Initialise().ok());
+  const StoreId absent(cluster.AwaitLeader().value() % 3 + 1);
+  REQUIRE(cluster.AwaitEqual({StoreId(1), StoreId(2), StoreId(3)}));
+  cluster.Crash(absent);
+  cluster.PutMany(0, 150);
+  const uint64_t reads_on_loop = cluster.ProbeCount("storage.log.cache_miss");
+  cluster.Boot(absent);
+  REQUIRE(cluster.AwaitEqual({StoreId(1), StoreId(2), StoreId(3)}));
+  CHECK(cluster.watch().snapshots() == 0);
+  CHECK(cluster.ProbeCount("region.log.fetched") > 0);
+  // The follower may read the entries that it had not applied durably.
+  CHECK(cluster.ProbeCount("storage.log.cache_miss") - reads_on_loop <= 1);
 }
 
 TEST_CASE("Write budgets: a store's journal holds a large value once") {
