@@ -23,6 +23,8 @@ constexpr TunableSize kQuestionsPerRequest("size.client.feed.questions", 2048);
 /// Ranges whose leaders are searched for at a time. Together they get about as many bytes as four stores.
 constexpr size_t kAskedAloneMax = 32;
 constexpr size_t kAlonePagesPerPage = 8;
+/// A silent store must not hide the writes at the others until the next idle round.
+constexpr Duration kActivityPatience = milliseconds(500);
 
 size_t BytesOfEvent(const FeedEvent& event) {
   return sizeof(FeedEvent) + event.row_key.size() + event.value.size();
@@ -170,7 +172,8 @@ void ChangeFeed::AwaitActivity(Deadline deadline) {
   do {
     runtime_.scheduler.SleepUntil(std::min(next, latest));
     next = runtime_.clock.Now() + options_.poll;
-  } while (is_idle && runtime_.clock.Now() < latest && !HasActivity(Deadline::At(latest)));
+  } while (is_idle && runtime_.clock.Now() < latest &&
+           !HasActivity(Deadline::At(std::min(latest, runtime_.clock.Now() + kActivityPatience))));
 }
 
 bool ChangeFeed::HasActivity(Deadline deadline) {

@@ -222,6 +222,10 @@ TEST_CASE("Feed: a quiet range misses nothing") {
   }
   SUBCASE("while a store is down") {
     scene.cluster.Crash(StoreId(2));
+    scene.cluster.world().RunFor(seconds(30));
+    const uint64_t quiet = scene.cluster.ProbeCount("client.feed.quiet");
+    scene.AwaitQuiet();
+    CHECK(scene.cluster.ProbeCount("client.feed.quiet") > quiet);
   }
   SUBCASE("after its feed has paused for so long that its index was freed") {
     scene.cluster.world().RunFor(seconds(40));

@@ -112,8 +112,8 @@ class FeedService::Pull {
   struct Asked {
     const feedpb::Question& question;
     Result<std::shared_ptr<txn::Led>> led;
-    Future<Unit> confirmation = {};  ///< Invalid: it is confirmed already.
-    bool is_confirmed_by_all = false;
+    Future<Unit> confirmation = {};       ///< Invalid: it is confirmed already.
+    std::vector<StoreId> witnesses = {};  ///< As of QuietConfirmation.
   };
 
   Status AnswerAll() {
@@ -188,11 +188,11 @@ class FeedService::Pull {
         idle_places.push_back(all.size() - 1);
       }
     }
-    const std::vector<bool> confirmed = service_.confirmation_->Confirm(idle, deadline_);
+    std::vector<std::vector<StoreId>> confirmed = service_.confirmation_->Confirm(idle, deadline_);
     for (size_t i = 0; i < confirmed.size(); ++i) {
-      if (confirmed[i]) {
+      if (!confirmed[i].empty()) {
         ORRERY_PROBE(parts_.runtime.probes, "server.feed.confirmed_quietly");
-        all[idle_places[i]].is_confirmed_by_all = true;
+        all[idle_places[i]].witnesses = std::move(confirmed[i]);
       } else {
         AskRaft(all[idle_places[i]]);
       }
@@ -268,7 +268,7 @@ class FeedService::Pull {
     std::optional<std::vector<txn::ChangeHint>> hints;
     if (!with_image && led.changes.Covers(area)) hints = led.changes.Find(area);
     // Only a member that has confirmed the term is certain to note the next one.
-    const bool may_be_quiet = asked.is_confirmed_by_all && hints && hints->empty() &&
+    const bool may_be_quiet = !asked.witnesses.empty() && hints && hints->empty() &&
                               led.changes.BeginQuiet(area.to, parts_.store.changed_regions(), snapshot.region().id);
     led.changes.ForgetUpTo(std::min(area.from, TimestampBefore(now_, kHintsKept.Get())));
 
@@ -294,18 +294,19 @@ class FeedService::Pull {
     answer.set_resolved(area.to.value());
     if (area.keys.end != question.end()) answer.set_end(area.keys.end);
     if (may_be_quiet && area.to == Timestamp(request_.to()))
-      ORRERY_RETURN_IF_ERROR(TellIfQuiet(snapshot, area, answer));
+      ORRERY_RETURN_IF_ERROR(TellIfQuiet(asked, snapshot, area, answer));
     return Tell(changes, answer);
   }
 
   /// A stored lock may commit at a timestamp that was issued long before its command comes.
-  static Status TellIfQuiet(const RegionSnapshot& snapshot, const txn::ChangeArea& area, feedpb::Answer& answer) {
+  static Status TellIfQuiet(const Asked& asked, const RegionSnapshot& snapshot, const txn::ChangeArea& area,
+                            feedpb::Answer& answer) {
     const std::unique_ptr<EngineIterator> lock = snapshot.Scan(ColumnFamily::kLock, area.keys.begin, area.keys.end);
     lock->SeekToFirst();
     ORRERY_RETURN_IF_ERROR(lock->status());
     if (lock->Valid()) return Status::Ok();
     answer.set_quiet_region(snapshot.region().id.value());
-    for (const RegionMember& member : snapshot.region().members) answer.add_quiet_stores(member.life.store.value());
+    for (const StoreId store : asked.witnesses) answer.add_quiet_stores(store.value());
     return Status::Ok();
   }
 

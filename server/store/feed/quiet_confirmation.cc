@@ -21,14 +21,17 @@ struct TermsQuestion {
 
 }  // namespace
 
-std::vector<bool> QuietConfirmation::Confirm(const std::vector<RegionId>& regions, Deadline deadline) {
+std::vector<std::vector<StoreId>> QuietConfirmation::Confirm(const std::vector<RegionId>& regions, Deadline deadline) {
   std::map<StoreId, TermsQuestion> questions;
-  std::vector<size_t> missing(regions.size());
+  std::vector<std::vector<StoreId>> witnesses(regions.size(), {store_.parts().self.store});
+  std::vector<size_t> needed(regions.size());
   for (size_t i = 0; i < regions.size(); ++i) {
     const Peer& peer = *store_.Find(regions[i]);
+    const raft::ConfState& conf = peer.conf();
+    needed[i] = conf.IsJoint() ? conf.voter_count() : conf.voter_count() / 2 + 1;
+    if (!conf.IsVoter(peer.id())) ++needed[i];  // It is about to resign, and does not count.
     for (const RegionMember& member : peer.region().members) {
-      if (member.peer == peer.id()) continue;
-      ++missing[i];
+      if (member.peer == peer.id() || !conf.IsVoter(member.peer)) continue;
       TermsQuestion& question = questions[member.life.store];
       question.regions.push_back(i);
       feedpb::ConfirmTermsRequest::Claim& claim = *question.request.add_claims();
@@ -56,12 +59,15 @@ std::vector<bool> QuietConfirmation::Confirm(const std::vector<RegionId>& region
       continue;
     }
     auto region = question.regions.begin();
-    for (const bool is_confirmed : response.confirmed()) missing[*region++] -= is_confirmed ? 1 : 0;
+    for (const bool is_confirmed : response.confirmed()) {
+      if (is_confirmed) witnesses[*region].push_back(store);
+      ++region;
+    }
   }
-  std::vector<bool> confirmed;
-  confirmed.reserve(missing.size());
-  for (const size_t members : missing) confirmed.push_back(members == 0);
-  return confirmed;
+  for (size_t i = 0; i < witnesses.size(); ++i) {
+    if (witnesses[i].size() < needed[i]) witnesses[i].clear();
+  }
+  return witnesses;
 }
 
 void QuietConfirmation::Answer(const CallContext& /*call*/, const feedpb::ConfirmTermsRequest& request,

@@ -13,17 +13,18 @@ class RpcClient;
 class Store;
 struct Runtime;
 
-/// Confirms many leaderships with one request to each store, and wakes no region. If every member of a region still has
-/// its leader's term and epoch, nobody else has led any of its keys until then: an election, and the first one of a
-/// split's child, needs some of these members.
+/// Confirms many leaderships with one request to each store, and wakes no region. If a majority of a region's voters
+/// still has its leader's term and epoch, nobody else has led any of its keys until then: an election, and the first
+/// one of a split's child, needs some of them. In a joint configuration, all voters must have them.
 class QuietConfirmation {
  public:
   /// The references outlive it.
   QuietConfirmation(Runtime& runtime, Store& store, RpcClient& rpc) : runtime_(runtime), store_(store), rpc_(rpc) {}
 
-  /// For each region, whether this store's present leadership was the latest at some moment of the call. False says
-  /// nothing. Suspends briefly. Requires: this store has a Leadership of each.
-  std::vector<bool> Confirm(const std::vector<RegionId>& regions, Deadline deadline);
+  /// For each region, the stores that confirm that this store's present leadership was the latest at some moment of the
+  /// call, this one included. Empty if they are too few, which says nothing. Suspends briefly. Requires: this store has
+  /// a Leadership of each.
+  std::vector<std::vector<StoreId>> Confirm(const std::vector<RegionId>& regions, Deadline deadline);
   /// Serves StoreMethod::kConfirmTerms.
   void Answer(const CallContext& call, const feedpb::ConfirmTermsRequest& request,
               Reply<feedpb::ConfirmTermsResponse> reply);
