@@ -110,8 +110,7 @@ void Heap::Load(const Image& image) {
 void Heap::TakeSnapshot() {
   ORRERY_ASSERT(state_.end < kKeptHeapBytes);
   state_.largest_bytes = 0;
-  snapshot_state_ = state_;
-  snapshot_.assign(base_, state_.end);
+  snapshot_ = Copy();
 }
 
 void Heap::Restore() {
@@ -119,8 +118,7 @@ void Heap::Restore() {
     madvise(base_ + kKeptHeapBytes, RoundUp(state_.end, kPageBytes) - kKeptHeapBytes, MADV_DONTNEED);
     madvise(stack().low, kStackBytes - kPageBytes, MADV_DONTNEED);
   }
-  state_ = snapshot_state_;
-  std::memcpy(base_, snapshot_.data(), snapshot_.size());
+  Load(snapshot_);
 }
 
 }  // namespace orrery::lua

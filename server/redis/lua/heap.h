@@ -14,6 +14,14 @@ namespace orrery::lua {
 /// it was stopped. The heap begins at a multiple of 4 GiB, because Lua orders the keys of a table by the lower half of
 /// their addresses: that order is then the same in every process. Nothing here suspends.
 class Heap {
+  static constexpr size_t kClasses = 112;
+  struct State {
+    size_t end = 16;  ///< Of the blocks. Offset 0 ends a list.
+    size_t used_bytes = 0;
+    size_t largest_bytes = 0;
+    std::array<uint32_t, kClasses> free = {};  ///< By size class: the offset of a list of blocks.
+  };
+
  public:
   /// kBusy: the kernel refuses the address space.
   static Result<std::unique_ptr<Heap>> Create();
@@ -37,9 +45,12 @@ class Heap {
   Stack stack() const;
 
   /// A copy of the blocks, valid only for the heap that made it.
-  struct Image;
+  struct Image {
+    State state;
+    Bytes blocks;
+  };
   Image Copy() const;
-  /// Requires: the heap is at its snapshot, and `image` is a later state.
+  /// Requires: `image` is the snapshot, or else the heap is at its snapshot and `image` is a later state.
   void Load(const Image& image);
 
   void TakeSnapshot();
@@ -49,25 +60,11 @@ class Heap {
   static constexpr size_t kAddressBytes = size_t{2} << 30;
 
  private:
-  static constexpr size_t kClasses = 112;
-  struct State {
-    size_t end = 16;  ///< Of the blocks. Offset 0 ends a list.
-    size_t used_bytes = 0;
-    size_t largest_bytes = 0;
-    std::array<uint32_t, kClasses> free = {};  ///< By size class: the offset of a list of blocks.
-  };
-
   explicit Heap(char* base) : base_(base) {}
 
   char* const base_;
   State state_;
-  State snapshot_state_;
-  Bytes snapshot_;
-};
-
-struct Heap::Image {
-  State state;
-  Bytes blocks;
+  Image snapshot_;
 };
 
 }  // namespace orrery::lua

@@ -158,9 +158,8 @@ Result<Bytes> Interpreter::Compile(ByteView source, bool is_library, Host& host)
   Bytes bytecode;
   ORRERY_RETURN_IF_ERROR(Enter(host, [&](lua_State* state) {
     if (LoadText(state, source, is_library ? kLibraryChunkName : kChunkName) != 0) {
-      lua_pushfstring(state, "Error compiling %s: %s", is_library ? "function" : "script (new function)",
-                      lua_tostring(state, -1));
-      lua_error(state);
+      luaL_error(state, "Error compiling %s: %s", is_library ? "function" : "script (new function)",
+                 lua_tostring(state, -1));
     }
     const auto append = [](lua_State*, const void* piece, size_t size, void* to) {
       static_cast<Bytes*>(to)->append(static_cast<const char*>(piece), size);
@@ -176,9 +175,8 @@ Result<std::vector<Function>> Interpreter::ListFunctions(ByteView bytecode, Host
   ORRERY_RETURN_IF_ERROR(Enter(host, [&](lua_State* state) {
     PushFunction(state, bytecode);
     if (RunLibrary(state, 0) != 0) {
-      lua_pushfstring(state, "Error registering functions: %s",
-                      lua_isstring(state, -1) != 0 ? lua_tostring(state, -1) : "unknown error");
-      lua_error(state);
+      luaL_error(state, "Error registering functions: %s",
+                 lua_isstring(state, -1) != 0 ? lua_tostring(state, -1) : "unknown error");
     }
     functions.swap(scratch_.registered);
   }));

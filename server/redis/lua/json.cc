@@ -124,12 +124,6 @@ int DecodeJson(lua_State* state) {
   return CallLibrary(state, 160 * size.values + 3 * size.bytes);
 }
 
-/// The buffer is never kept: it would outlive the run.
-int KeepBuffer(lua_State* state) {
-  lua_pushboolean(state, 0);
-  return 1;
-}
-
 /// There is one set of settings in a run.
 int NewJson(lua_State* state) {
   lua_getglobal(state, "cjson");
@@ -152,7 +146,7 @@ void OpenJson(lua_State* state) {
   }
   Guard(state, "encode", EncodeJson);
   Guard(state, "decode", DecodeJson);
-  Guard(state, "encode_keep_buffer", KeepBuffer);
+  Guard(state, "encode_keep_buffer", PushConstant<false>);  // The buffer is never kept: it would outlive the run.
   Guard(state, "new", NewJson);
   lua_setglobal(state, "cjson");
   lua_setfield(state, LUA_REGISTRYINDEX, kJsonLibrary);

@@ -31,6 +31,12 @@ inline void Guard(lua_State* state, const char* name, lua_CFunction guard) {
   lua_setfield(state, -2, name);
 }
 
+template <bool kValue>
+int PushConstant(lua_State* state) {
+  lua_pushboolean(state, kValue ? 1 : 0);
+  return 1;
+}
+
 inline void PushBytes(lua_State* state, ByteView bytes) {
   lua_pushlstring(state, bytes.data(), bytes.size());
 }

@@ -41,7 +41,7 @@ ByteView CollectWords(lua_State* state) {
 }
 
 /// Pushes the answer that `ask` writes for the function's arguments. False: it is an error.
-bool PushAnswerOf(lua_State* state, FunctionRef<Status(Host&, const RespCommand&, RespWriter&)> ask) {
+bool PushAnswerOf(lua_State* state, Status (Host::*ask)(const RespCommand&, RespWriter&)) {
   if (Interpreter::Of(state).scratch().is_in_library)
     luaL_error(state, "commands can only be called by a function, not while its library is loaded");
   if (const ByteView error = CollectWords(state); !error.empty()) {
@@ -53,7 +53,7 @@ bool PushAnswerOf(lua_State* state, FunctionRef<Status(Host&, const RespCommand&
   Interpreter::Scratch& scratch = interpreter.scratch();
   interpreter.Outside([&] {
     scratch.answer.Clear();
-    return ask(interpreter.host(), scratch.words, scratch.answer);
+    return (interpreter.host().*ask)(scratch.words, scratch.answer);
   });
   interpreter.Reserve(2 * scratch.answer.size());
   ByteView answer = scratch.answer.PieceAt(0);
@@ -62,25 +62,17 @@ bool PushAnswerOf(lua_State* state, FunctionRef<Status(Host&, const RespCommand&
   return answer.front() != '-';
 }
 
-bool PushAnswerOfCommand(lua_State* state) {
-  return PushAnswerOf(
-      state, [](Host& host, const RespCommand& words, RespWriter& answer) { return host.Call(words, answer); });
-}
-
 int Call(lua_State* state) {
-  return PushAnswerOfCommand(state) ? 1 : lua_error(state);
+  return PushAnswerOf(state, &Host::Call) ? 1 : lua_error(state);
 }
 
 int CallProtected(lua_State* state) {
-  PushAnswerOfCommand(state);
+  PushAnswerOf(state, &Host::Call);
   return 1;
 }
 
 int CheckAccess(lua_State* state) {
-  const auto check = [](Host& host, const RespCommand& words, RespWriter& answer) {
-    return host.CheckAccess(words, answer);
-  };
-  if (!PushAnswerOf(state, check)) return lua_error(state);
+  if (!PushAnswerOf(state, &Host::CheckAccess)) return lua_error(state);
   lua_pushboolean(state, static_cast<int>(lua_tointeger(state, -1)));
   return 1;
 }
@@ -156,12 +148,6 @@ int SetReplication(lua_State* state) {
   const int64_t flags = Truncated(lua_tonumber(state, 1));
   if (flags >= 0 && flags <= 3) return 0;
   return RaiseTagged(state, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
-}
-
-template <bool kValue>
-int PushConstant(lua_State* state) {
-  lua_pushboolean(state, kValue ? 1 : 0);
-  return 1;
 }
 
 }  // namespace
