@@ -1,8 +1,8 @@
 #include "server/redis/data/access.h"
 
 #include "api/access_denied.h"
+#include "runtime/base/span_set.h"
 #include "runtime/fiber/long_work.h"
-#include "server/redis/data/errors.h"
 #include "server/redis/data/layout.h"
 
 namespace orrery {
@@ -34,10 +34,8 @@ Status CheckRedisRange(const Rights& rights, const RedisRange& range) {
     if (range.end <= BehindRedisKey(place)) return CheckRedisRow(rights, place, kMayRead);
   }
   for (uint32_t database = 0; database < kRedisDatabases; ++database) {
-    const Bytes begin = RedisDatabase(database);
-    Bytes end = begin;
-    ++end.back();
-    if (range.begin < begin || range.end > end) continue;
+    const KeySpan all = SpanOfPrefix(RedisDatabase(database));
+    if (range.begin < all.begin || range.end > all.end) continue;
     return AsRedisRefusal(rights.CheckPrefix(RedisDatabaseScope(database), "", kMayRead));
   }
   return AsRedisRefusal(rights.CheckClusterAdmin());

@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "runtime/base/span_set.h"
 #include "server/redis/data/layout.h"
 
 namespace orrery {
@@ -20,11 +21,8 @@ Bytes AtMost(ByteView place) {
 
 /// The same place, or one somewhat behind it.
 Bytes AtLeast(ByteView place) {
-  Bytes end = AtMost(place);
-  if (end.size() == place.size()) return end;
-  while (end.back() == '\xff') end.pop_back();  // No score has such bytes only.
-  end.back() = static_cast<char>(end.back() + 1);
-  return end;
+  // No score consists of 0xff bytes, so the span has an end.
+  return place.size() <= RedisGaps::kEndBytesMax ? Bytes(place) : SpanOfPrefix(AtMost(place)).end;
 }
 
 bool IsBetweenRows(const RedisGap& gap) {
@@ -73,17 +71,14 @@ void RedisGaps::Clear(ByteView begin, ByteView end, uint64_t removed) {
 
 void RedisGaps::Insert(RedisGap gap) {
   if (gap.begin >= gap.end) return;
-  const auto before = [](const RedisGap& a, const RedisGap& b) { return a.begin < b.begin; };
-  gaps_.insert(std::upper_bound(gaps_.begin(), gaps_.end(), gap, before), std::move(gap));
+  gaps_.insert(std::ranges::upper_bound(gaps_, gap.begin, {}, &RedisGap::begin), std::move(gap));
 }
 
 void RedisGaps::Forget() {
   std::erase_if(gaps_, [](const RedisGap& gap) { return IsBetweenRows(gap) && gap.removed < kWorthwhile; });
   while (std::count_if(gaps_.begin(), gaps_.end(), IsBetweenRows) > static_cast<std::ptrdiff_t>(kBetweenRowsMax)) {
-    const auto matters_less = [](const RedisGap& a, const RedisGap& b) {
-      return std::pair(!IsBetweenRows(a), a.removed) < std::pair(!IsBetweenRows(b), b.removed);
-    };
-    gaps_.erase(std::min_element(gaps_.begin(), gaps_.end(), matters_less));
+    const auto worth = [](const RedisGap& gap) { return std::pair(!IsBetweenRows(gap), gap.removed); };
+    gaps_.erase(std::ranges::min_element(gaps_, {}, worth));
   }
 }
 

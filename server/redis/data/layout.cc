@@ -2,7 +2,6 @@
 #include "api/txn_value.h"
 #include "runtime/fiber/long_work.h"
 
-#include <algorithm>
 #include <bit>
 #include <cmath>
 #include <utility>

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 
+#include "runtime/base/span_set.h"
 #include "runtime/base/tunable_size.h"
 #include "server/redis/data/errors.h"
 
@@ -60,10 +61,7 @@ Result<Bytes> TakeTail(Bytes& value) {
 
 /// The first key behind all that share the stem of `key`.
 Bytes BehindStem(ByteView key) {
-  Bytes end(key.substr(0, kRedisStemBytes));
-  while (end.back() == '\xff') end.pop_back();  // A place begins with other bytes.
-  end.back() = static_cast<char>(end.back() + 1);
-  return end;
+  return SpanOfPrefix(key.substr(0, kRedisStemBytes)).end;  // It has one: no place begins with 0xff.
 }
 
 }  // namespace

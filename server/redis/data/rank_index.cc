@@ -24,9 +24,8 @@ Status DamagedIndex() {
 /// The last entry that begins at or before `position`, or the first.
 size_t EntryOfPosition(const auto& entries, ByteView position) {
   const auto begins_before = [position](const auto& entry) { return entry.begin <= position; };
-  return static_cast<size_t>(std::partition_point(entries.begin() + 1, entries.end(), begins_before) -
-                             entries.begin()) -
-         1;
+  const auto second = entries.begin() + 1;
+  return static_cast<size_t>(std::partition_point(second, entries.end(), begins_before) - second);
 }
 
 }  // namespace

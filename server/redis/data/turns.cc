@@ -4,8 +4,8 @@
 
 #include "runtime/base/assert.h"
 #include "runtime/fiber/fiber.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/fiber/stage_times.h"
-#include "server/redis/data/large_containers.h"
 
 namespace orrery {
 

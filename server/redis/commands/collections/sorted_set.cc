@@ -1,7 +1,6 @@
 #include "server/redis/commands/collections/sorted_set.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "runtime/base/tunable_size.h"
 #include "server/redis/commands/shared.h"
@@ -110,7 +109,11 @@ Status RedisSortedSet::FindEnds() {
     range.reverse = reverse;
     range.keys_only = true;
     range.limit = static_cast<uint32_t>(kAtOnce.Cap(erased_ + 1));  // Erased ones are sent along, too.
-    ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyValue> rows, Scan(range));
+    std::vector<KeyValue> rows;
+    for (const RedisRange& part : rows_.PartsOf(range)) {
+      ORRERY_ASSIGN_OR_RETURN(rows, call_->transaction.Scan(part));
+      if (!rows.empty()) break;
+    }
     if (rows.empty()) continue;
     Bytes row = rows.front().key;
     if (row.size() > kRedisStemBytes) {
@@ -124,18 +127,6 @@ Status RedisSortedSet::FindEnds() {
             : rows_.gaps().Clear(RedisGaps::Begin(), std::min(row, last_erased_ + '\0'), removed);
   }
   return Status::Ok();
-}
-
-Result<std::vector<KeyValue>> RedisSortedSet::Scan(const RedisRange& range) const {
-  std::vector<KeyValue> found;
-  for (RedisRange& part : rows_.PartsOf(range)) {
-    part.limit = range.limit - static_cast<uint32_t>(found.size());
-    if (part.limit == 0) break;
-    ORRERY_ASSIGN_OR_RETURN(std::vector<KeyValue> some, call_->transaction.Scan(part));
-    const TrashOnExit free_some(call_->trash(), some);
-    for (KeyValue& row : some) PushInSlices(found, std::move(row));
-  }
-  return found;
 }
 
 Result<std::vector<Entry>> RedisSortedSet::Entries(const Query& query) const {

@@ -79,8 +79,6 @@ class RedisSortedSet {
   Result<uint64_t> CountByScore(const RedisRange& range) const;
   /// Nothing if they differ, or there is no index to profit from it.
   Result<std::optional<Bytes>> CommonScore() const;
-  /// As RedisTransaction's: stored rows.
-  Result<std::vector<KeyValue>> Scan(const RedisRange& range) const;
   Status FindEnds();
 
   RedisCall* call_;
