@@ -81,7 +81,8 @@ Status RpcClient::CheckBeforeSending(Endpoint to, ByteView request, Deadline dea
   if (deadline.PassedAt(environment.scheduler.now()))
     return Status(StatusCode::kTimeout, "the deadline passed before anything was sent");
   if (request.size() > kRpcPayloadBytesMax)
-    return Status(StatusCode::kTooLarge, "a request of " + std::to_string(request.size()) + " bytes");
+    return Status(StatusCode::kTooLarge, "a request of " + std::to_string(request.size()) +
+                                             " bytes exceeds the limit of " + std::to_string(kRpcPayloadBytesMax));
   // Legal, as below: any call may find too many before it.
   if (pending_.size() >= options_.calls_max || environment.probes.Buggify("rpc.client.calls_max", 0.005)) {
     ORRERY_PROBE(environment.probes, "rpc.client.too_many_calls");

@@ -256,16 +256,17 @@ bool GrpcSession::CheckPrefix(GrpcCall& call, ByteView prefix) {
   } else if (prefix.front() != 0 && (prefix.front() != 1 || call.encoding_ == GrpcEncoding::kIdentity)) {
     Refuse(call, GrpcCode::kInternal, "a compressed message has no grpc-encoding header");
   } else if (MessageSize(prefix) > limits_.message_bytes_max) {
-    Refuse(call, GrpcCode::kResourceExhausted, "the message is too large");
+    Refuse(call, GrpcCode::kResourceExhausted,
+           "the message is too large: the limit is " + std::to_string(limits_.message_bytes_max) + " bytes");
   }
   return !call.refused_;
 }
 
-void GrpcSession::Refuse(GrpcCall& call, GrpcCode code, const char* why) {
+void GrpcSession::Refuse(GrpcCall& call, GrpcCode code, std::string why) {
   call.refused_ = true;
   partial_bytes_ -= call.partial_.size();
   call.partial_ = Bytes();
-  Tell({.kind = Event::Kind::kRefuse, .call = &call, .code = code, .why = why});
+  Tell({.kind = Event::Kind::kRefuse, .call = &call, .code = code, .why = std::move(why)});
 }
 
 void GrpcSession::OnData(GrpcCall& call, ByteView data) {

@@ -153,13 +153,13 @@ class GrpcSession {
     ByteView message = {};  ///< Part of what was received,
     Bytes collected = {};   ///< or put together from several parts. Both with the prefix.
     GrpcCode code = GrpcCode::kOk;
-    const char* why = "";
+    std::string why = {};
   };
 
   void OnData(GrpcCall& call, ByteView data);
   void Deliver(GrpcCall& call, GrpcReceiver& receiver, ByteView framed);
   bool CheckPrefix(GrpcCall& call, ByteView prefix);
-  void Refuse(GrpcCall& call, GrpcCode code, const char* why);
+  void Refuse(GrpcCall& call, GrpcCode code, std::string why);
   void Tell(Event event);
   void Begin(GrpcCall& call);
   void Answer(GrpcCall& call);

@@ -154,6 +154,7 @@ TEST_CASE("GrpcSession: bad calls are refused in the words of the protocol") {
   const int32_t browser = client.Ask("/browser", "", {{"content-type", "text/html"}});
   REQUIRE(Talk(client, server).ok());
   CHECK(client[large].headers.at("grpc-status") == "8");
+  CHECK(client[large].headers.at("grpc-message").find("1000") != std::string::npos);
   CHECK(client[compressed].headers.at("grpc-status") == "13");
   CHECK(client[unknown].headers.at("grpc-status") == "12");
   CHECK(client[unknown].headers.at("grpc-accept-encoding") == "identity,gzip");

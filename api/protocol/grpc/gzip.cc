@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <string>
 
 #include "runtime/base/assert.h"
 
@@ -15,6 +16,11 @@ constexpr size_t kFixedCodeBytesMax = 1024;
 
 uint8_t* InputOf(ByteView bytes) {
   return reinterpret_cast<uint8_t*>(const_cast<char*>(bytes.data()));  // The library does not write there.
+}
+
+Status TooLargeUnpacked(size_t bytes_max) {
+  return Status(StatusCode::kTooLarge,
+                "the decompressed message is too large: the limit is " + std::to_string(bytes_max) + " bytes");
 }
 
 }  // namespace
@@ -53,7 +59,7 @@ Result<Bytes> Gunzip(ByteView packed, size_t bytes_max) {
   Bytes bytes;
   size_t size = 0;
   while (state->block_state != ISAL_BLOCK_FINISH) {
-    if (size > bytes_max) return Status(StatusCode::kTooLarge, "the decompressed message is too large");
+    if (size > bytes_max) return TooLargeUnpacked(bytes_max);
     // A byte more than is allowed shows that there is more.
     if (size == bytes.size()) bytes.resize(std::min(bytes_max + 1, std::max(size * 2, packed.size() * 4 + 100)));
     state->next_out = reinterpret_cast<uint8_t*>(bytes.data()) + size;
@@ -66,7 +72,7 @@ Result<Bytes> Gunzip(ByteView packed, size_t bytes_max) {
       return Status(StatusCode::kCorruption, "the gzip message is truncated or corrupt");
     size = reached;
   }
-  if (size > bytes_max) return Status(StatusCode::kTooLarge, "the decompressed message is too large");
+  if (size > bytes_max) return TooLargeUnpacked(bytes_max);
   bytes.resize(size);
   return bytes;
 }

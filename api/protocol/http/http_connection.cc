@@ -12,8 +12,8 @@ namespace orrery {
 namespace {
 
 constexpr size_t kReadBytes = 4096;
-/// What a client still sends while it is told why it is refused.
-constexpr size_t kIgnoredBytesMax = 65536;
+/// What a client still sends while it is told why it is refused: more than any value that it may have tried to post.
+constexpr size_t kIgnoredBytesMax = size_t{16} << 20;
 /// An estimate for CountWork: pages are formatted number by number.
 constexpr size_t kRenderedBytesPerUnit = 32;
 
@@ -79,6 +79,7 @@ void HttpConnection::Refuse(const Status& why) const {
     const Result<size_t> got = stream_.Read(ignored, deadline);
     if (!got.ok() || *got == 0) return;
     total += *got;
+    YieldAfterWork(WorkOfBytes(*got));
   }
 }
 

@@ -85,6 +85,17 @@ TEST_CASE("HttpDoor: answers, also several on one connection") {
   CHECK(test.door->connections() == 0);
 }
 
+TEST_CASE("HttpDoor: a client that posts too much learns the limit") {
+  DoorWorld test(1);
+  std::string answer;
+  test.Spawn(kClient, [&](Runtime& runtime) {
+    answer = Ask(runtime, "POST / HTTP/1.1\r\nContent-Length: 2000000\r\n\r\n" + Bytes(2'000'000, 'x'));
+  });
+  test.world.RunFor(seconds(10));
+  CHECK(answer.starts_with("HTTP/1.1 413"));
+  CHECK(answer.ends_with("a body may have at most 65536 bytes\n"));
+}
+
 TEST_CASE("HttpDoor: hostile clients cost bounded memory, and keep others waiting for a bounded time") {
   using Attack = void (*)(Runtime&, Stream&);
   const Attack attacks[] = {

@@ -12,6 +12,15 @@ namespace http = boost::beast::http;
 
 namespace {
 
+Status HeaderTooLong(const HttpLimits& limits) {
+  return Status(StatusCode::kInvalidArgument,
+                "HTTP: a header or a line may have at most " + std::to_string(limits.header_bytes_max) + " bytes");
+}
+
+}  // namespace
+
+namespace {
+
 std::optional<HttpLogin> ParseBasicLogin(std::string_view header) {
   constexpr std::string_view kScheme = "Basic ";
   constexpr std::string_view kBase64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -104,14 +113,15 @@ Result<std::optional<HttpRequest>> HttpReader::Next() {
     ORRERY_ASSERT(used <= window);
     unread.remove_prefix(used);
     parser_->shown = window - used;
-    if (error && error != http::error::need_more) {
-      const bool large = error == http::error::body_limit;
-      return Status(large ? StatusCode::kTooLarge : StatusCode::kInvalidArgument, "HTTP: " + error.message());
+    if (error == http::error::body_limit) {
+      return Status(StatusCode::kTooLarge,
+                    "HTTP: a body may have at most " + std::to_string(limits_.body_bytes_max) + " bytes");
     }
+    if (error == http::error::header_limit) return HeaderTooLong(limits_);
+    if (error && error != http::error::need_more)
+      return Status(StatusCode::kInvalidArgument, "HTTP: " + error.message());
     // The parser limits the header and the body, but not what may stand between the pieces of a body.
-    if (!parser_->request.is_done() && parser_->shown > limits_.header_bytes_max) {
-      return Status(StatusCode::kInvalidArgument, "HTTP: line too long");
-    }
+    if (!parser_->request.is_done() && parser_->shown > limits_.header_bytes_max) return HeaderTooLong(limits_);
   }
   unread_.erase(0, unread_.size() - unread.size());
   if (!parser_->request.is_done()) return std::optional<HttpRequest>();
