@@ -15,7 +15,7 @@ orrery_library(orrery_cli
   SOURCES
     common/certificate_files.cc common/cluster_file.cc common/exit_code.cc common/input_file.cc common/pd_session.cc
     common/completion.cc common/endpoints.cc common/output_file.cc common/session.cc common/table.cc
-    kv/bench_command.cc kv/kv_commands.cc kv/scan.cc kv/shell.cc kv/shell_transaction.cc kv/workload_commands.cc
+    kv/answers.cc kv/bench_command.cc kv/kv_commands.cc kv/scan.cc kv/shell.cc kv/shell_transaction.cc kv/workload_commands.cc
     ctl/access_control.cc ctl/cert_command.cc ctl/compare_regions.cc ctl/config_control.cc ctl/control.cc
     ctl/gc_control.cc ctl/health_control.cc ctl/hot_control.cc ctl/keyspace_control.cc ctl/maintenance_control.cc ctl/member_control.cc
     ctl/operator_control.cc ctl/placement_control.cc ctl/region_control.cc ctl/status_control.cc ctl/store_control.cc

@@ -3,8 +3,8 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
-#include <set>
 
 #include "api/access_denied.h"
 #include "cli/common/json_bytes.h"
@@ -21,6 +21,8 @@ namespace orrery::cli {
 namespace {
 
 using Answers = std::vector<Result<StatusResponse>>;
+/// Under which each store has registered; empty if that is not known.
+using Addresses = std::map<StoreId, std::string>;
 
 nlohmann::json StatusJson(const StatusResponse& status) {
   nlohmann::json json = {{"store", status.store.value()},
@@ -52,24 +54,24 @@ std::vector<StoreId> KnownStores(Session& session, Deadline deadline) {
   return stores;
 }
 
-/// Where there is a placement driver, it knows who has come and gone since the file was written.
-std::vector<StoreId> RegisteredStores(const PdSession& session, Deadline deadline) {
-  std::set<StoreId> stores;
-  for (const ClusterStore& store : session.session.cluster.stores) stores.insert(store.id);
+/// Where there is a placement driver, it knows who has come, gone and moved since the file was written.
+Addresses RegisteredStores(const PdSession& session, Deadline deadline) {
+  Addresses stores;
+  for (const ClusterStore& store : session.session.cluster.stores) stores.try_emplace(store.id);
   const Result<PdOverview> overview = session.pd.Overview(deadline);
   if (!overview.ok()) {
     Print(stderr, "{}: stores that are not in the cluster's file may be missing\n",
           IsAccessDenied(overview.status()) ? overview.status().message() : "the placement driver does not answer");
-    return {stores.begin(), stores.end()};
+    return stores;
   }
   for (const StoreOverview& store : overview->stores) {
     if (store.condition() == StoreCondition::kTombstone) {
       stores.erase(store.store);
     } else {
-      stores.insert(store.store);
+      stores[store.store] = store.address;
     }
   }
-  return {stores.begin(), stores.end()};
+  return stores;
 }
 
 uint64_t Count(const StatusResponse& status, std::string_view name) {
@@ -115,11 +117,13 @@ Table ReplicaTable(const std::vector<StoreId>& stores, const Answers& answers) {
 }
 
 /// For a cluster of many regions: how much of it each store has.
-Table ShareTable(const Session& session, const std::vector<StoreId>& stores, const Answers& answers) {
+Table ShareTable(const Session& session, const Addresses& registered, const std::vector<StoreId>& stores,
+                 const Answers& answers) {
   Table table({"store", "replicas", "leaders", "driver", "address", "state"});
   for (size_t i = 0; i < stores.size(); ++i) {
     const Result<StatusResponse>& status = answers[i];
-    const std::string address = session.runtime.addresses.Find(NodeIdOf(stores[i])).value_or("-");
+    std::string address = registered.at(stores[i]);
+    if (address.empty()) address = session.runtime.addresses.Find(NodeIdOf(stores[i])).value_or("-");
     if (!status.ok()) {
       table.Add({ToString(stores[i]), "-", "-", "-", address, status.status().ToString()});
       continue;
@@ -149,15 +153,17 @@ nlohmann::json StatusRows(const std::vector<StoreId>& stores, const Answers& ans
 Status PrintStatus(Session& session, bool json, Deadline deadline) {
   const bool placed = !session.cluster.placement.members.empty();
   std::vector<StoreId> stores;
+  Addresses registered;
   const auto soon = [&](Duration patience) {
     return deadline.Earlier(Deadline::After(session.runtime.clock.Now(), patience));
   };
   if (placed) {
     const Status asked = RunWithPd(session, PdArguments(), [&](const PdSession& pd) {
-      stores = RegisteredStores(pd, soon(kStatusPatience));
+      registered = RegisteredStores(pd, soon(kStatusPatience));
       return Status::Ok();
     });
     ORRERY_RETURN_IF_ERROR(asked);
+    for (const auto& [store, address] : registered) stores.push_back(store);
   } else {
     stores = KnownStores(session, soon(kStatusPatience / 2));
   }
@@ -166,7 +172,7 @@ Status PrintStatus(Session& session, bool json, Deadline deadline) {
   if (json) {
     Print("{}\n", DumpJson(StatusRows(stores, answers)));
   } else {
-    Print("{}", (placed ? ShareTable(session, stores, answers) : ReplicaTable(stores, answers)).ToString());
+    Print("{}", (placed ? ShareTable(session, registered, stores, answers) : ReplicaTable(stores, answers)).ToString());
   }
   const bool answered = std::any_of(answers.begin(), answers.end(), [](const auto& answer) { return answer.ok(); });
   return answered ? Status::Ok() : Status(StatusCode::kUnavailable, "no store answers");

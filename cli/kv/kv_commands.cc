@@ -17,6 +17,7 @@
 #include "cli/common/output_file.h"
 #include "cli/common/session.h"
 #include "cli/common/session_transactions.h"
+#include "cli/kv/answers.h"
 #include "cli/kv/load.h"
 #include "cli/kv/scan.h"
 #include "cli/kv/shell.h"
@@ -69,15 +70,6 @@ Status DecodeArguments(KvArguments& arguments) {
   return Status::Ok();
 }
 
-/// A value under its name, null if there is none.
-void SetValue(nlohmann::json& object, const std::string& name, const std::optional<Bytes>& value) {
-  if (value) {
-    SetBytes(object, name, *value);
-  } else {
-    object[name] = nullptr;
-  }
-}
-
 /// Runs `read` in a transaction that writes nothing. `at`: when it begins; empty: now.
 template <class Read>
 auto InTransaction(Session& session, const std::string& at, Read read) -> decltype(read(std::declval<Transaction&>())) {
@@ -100,10 +92,7 @@ Status Get(Session& session, const KvArguments& arguments) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value,
                           arguments.transactional ? InTransaction(session, arguments.at, get) : get(session.kv));
   if (arguments.session.json) {
-    nlohmann::json line = {{"found", value.has_value()}};
-    SetBytes(line, "key", arguments.key);
-    SetValue(line, "value", value);
-    Print("{}\n", line.dump());
+    Print("{}\n", ValueJson(arguments.key, value).dump());
   } else if (value && !arguments.file.empty()) {
     ORRERY_RETURN_IF_ERROR(WriteOutputFile(arguments.file, *value, SourceOf(session)));
   } else if (value) {
@@ -126,11 +115,7 @@ Status Swap(Session& session, const KvArguments& arguments) {
   ORRERY_ASSIGN_OR_RETURN(
       const KvClient::SwapOutcome outcome,
       session.kv.CompareAndSwap(arguments.key, expected, desired, session.deadline(), arguments.ttl_s));
-  if (arguments.session.json) {
-    nlohmann::json line = {{"swapped", outcome.swapped}};
-    SetValue(line, "current", outcome.current);
-    Print("{}\n", line.dump());
-  }
+  if (arguments.session.json) Print("{}\n", SwapJson(outcome).dump());
   if (outcome.swapped) return Status::Ok();
   return Status(StatusCode::kNotFound,
                 "not swapped: the key is " + (outcome.current ? Printable(*outcome.current) : "absent"));
@@ -148,10 +133,7 @@ ScanRequest RangeOf(const KvArguments& arguments) {
 Status Ttl(Session& session, const KvArguments& arguments) {
   ORRERY_ASSIGN_OR_RETURN(const TimeToLive ttl, session.kv.GetTtl(arguments.key, session.deadline()));
   if (arguments.session.json) {
-    nlohmann::json line = {{"found", ttl.found}};
-    SetBytes(line, "key", arguments.key);
-    line["ttl"] = ttl.found && ttl.seconds != 0 ? nlohmann::json(ttl.seconds) : nlohmann::json();
-    Print("{}\n", line.dump());
+    Print("{}\n", TtlJson(arguments.key, ttl).dump());
   } else if (ttl.found) {
     Print("{}\n", DescribeTtl(ttl));
   }
@@ -169,22 +151,13 @@ Status Checksum(Session& session, const KvArguments& arguments) {
   ORRERY_ASSIGN_OR_RETURN(
       const RangeChecksum sum,
       session.kv.ChecksumInSteps(range.start, range.end, StepDeadlines(session, "reading, regions done:")));
-  if (arguments.session.json) {
-    const nlohmann::json line = {
-        {"checksum", fmt::format("{:016x}", sum.checksum)}, {"pairs", sum.pairs}, {"bytes", sum.bytes}};
-    Print("{}\n", line.dump());
-  } else {
-    Print("{:016x}  {} pairs, {} bytes\n", sum.checksum, sum.pairs, sum.bytes);
-  }
+  PrintChecksum(session, sum);
   return Status::Ok();
 }
 
 Status PrintPair(const KeyValue& pair, const KvArguments& arguments) {
   if (arguments.session.json) {
-    nlohmann::json line;
-    SetBytes(line, "key", pair.key);
-    if (!arguments.keys_only) SetBytes(line, "value", pair.value);
-    Print("{}\n", line.dump());
+    Print("{}\n", PairJson(pair, !arguments.keys_only).dump());
   } else if (arguments.keys_only) {
     Print("{}\n", Printable(pair.key, SIZE_MAX));
   } else {

@@ -9,6 +9,7 @@
 #include "cli/common/output.h"
 #include "cli/common/text_input.h"
 #include "cli/ctl/control.h"
+#include "cli/kv/answers.h"
 #include "cli/kv/scan.h"
 #include "cli/kv/shell_transaction.h"
 #include "runtime/base/escape.h"
@@ -34,7 +35,7 @@ std::optional<Bytes> OrAbsent(const std::string& word) {
 Status ShellGet(Session& session, const Words& words) {
   ORRERY_RETURN_IF_ERROR(NeedWords(words, 2, 2));
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, session.kv.Get(words[1], session.deadline()));
-  Print("{}\n", value ? *value : "(absent)");
+  PrintShellValue(session, words[1], value);
   return Status::Ok();
 }
 
@@ -55,7 +56,7 @@ Status ShellPut(Session& session, const Words& words) {
 Status ShellTtl(Session& session, const Words& words) {
   ORRERY_RETURN_IF_ERROR(NeedWords(words, 2, 2));
   ORRERY_ASSIGN_OR_RETURN(const TimeToLive ttl, session.kv.GetTtl(words[1], session.deadline()));
-  Print("{}\n", ttl.found ? DescribeTtl(ttl) : "(absent)");
+  PrintAnswer(session, TtlJson(words[1], ttl), ttl.found ? DescribeTtl(ttl) : "(absent)");
   return Status::Ok();
 }
 
@@ -63,7 +64,7 @@ Status ShellChecksum(Session& session, const Words& words) {
   ORRERY_RETURN_IF_ERROR(NeedWords(words, 1, 2));
   const ScanRequest range = PrefixRange(words.size() > 1 ? words[1] : "");
   ORRERY_ASSIGN_OR_RETURN(const RangeChecksum sum, session.kv.Checksum(range.start, range.end, session.deadline()));
-  Print("{:016x}  {} pairs, {} bytes\n", sum.checksum, sum.pairs, sum.bytes);
+  PrintChecksum(session, sum);
   return Status::Ok();
 }
 
@@ -82,24 +83,20 @@ Status ShellSwap(Session& session, const Words& words) {
   ORRERY_ASSIGN_OR_RETURN(
       const KvClient::SwapOutcome outcome,
       session.kv.CompareAndSwap(words[1], OrAbsent(words[2]), OrAbsent(words[3]), session.deadline()));
-  if (outcome.swapped) {
-    Print("swapped\n");
-  } else {
-    Print("not swapped: {}\n", outcome.current ? *outcome.current : "(absent)");
-  }
+  PrintAnswer(session, SwapJson(outcome),
+              outcome.swapped ? "swapped" : "not swapped: " + outcome.current.value_or("(absent)"));
   return Status::Ok();
 }
 
 Status ShellScan(Session& session, const Words& words) {
   ORRERY_RETURN_IF_ERROR(NeedWords(words, 1, 3));
   ORRERY_ASSIGN_OR_RETURN(const uint64_t limit, ScanLimit(words));
-  ORRERY_ASSIGN_OR_RETURN(
-      const bool more,
-      ScanRange(session, PrefixRange(words.size() > 1 ? words[1] : ""), limit, [](const KeyValue& pair) {
-        Print("{}\t{}\n", Printable(pair.key, SIZE_MAX), Printable(pair.value));
-        return OutputStatus();
-      }));
-  if (more) Print("(more; scan PREFIX LIMIT)\n");
+  ORRERY_ASSIGN_OR_RETURN(const bool more, ScanRange(session, PrefixRange(words.size() > 1 ? words[1] : ""), limit,
+                                                     [&session](const KeyValue& pair) {
+                                                       PrintShellPair(session, pair);
+                                                       return OutputStatus();
+                                                     }));
+  if (more) PrintAnswer(session, {{"more", true}}, "(more; scan PREFIX LIMIT)");
   return Status::Ok();
 }
 
@@ -119,10 +116,10 @@ Status Execute(Session& session, const Words& words) {
   if (words[0] == "scan") return ShellScan(session, words);
   if (words[0] == "checksum") return ShellChecksum(session, words);
   if (words[0] == "delete-range") return ShellDeleteRange(session, words);
-  if (words[0] == "members") return PrintCluster(session, false, session.deadline());
-  if (words[0] == "status") return PrintStatus(session, false, session.deadline());
+  if (words[0] == "members") return PrintCluster(session, session.json, session.deadline());
+  if (words[0] == "status") return PrintStatus(session, session.json, session.deadline());
   if (words[0] == "help") {
-    Print("{}{}", kHelp, ShellTransaction::kHelp);
+    Print(session.json ? stderr : stdout, "{}{}", kHelp, ShellTransaction::kHelp);
     return Status::Ok();
   }
   return Status(StatusCode::kInvalidArgument, "no command \"" + words[0] + "\"; try help");
@@ -154,7 +151,7 @@ Status ExecuteLines(Session& session, TextInput& input, ShellTransaction& transa
     if (!done) done = Execute(session, *words);
     const Status& status = *done;
     if (status.ok()) {
-      if (IsSilent(words->front())) Print("ok\n");
+      if (IsSilent(words->front())) PrintAnswer(session, {{"ok", true}}, "ok");
       continue;
     }
     Print(stderr, "{}\n", ErrorLine(status));
@@ -209,7 +206,11 @@ Status RunShell(Session& session) {
   ShellTransaction transaction(session);
   Failures failures;
   const Status read = ExecuteLines(session, input, transaction, failures);
+  const bool is_unfinished = transaction.open() && isatty(STDIN_FILENO) != 1;
   transaction.End();
+  if (read.ok() && failures.count == 0 && is_unfinished) {
+    return Status(StatusCode::kInvalidArgument, "the input ended inside a transaction: end it with commit or rollback");
+  }
   if (!read.ok() || failures.count == 0) return read;
   return failures.first.Wrap(std::to_string(failures.count) + " commands failed, the first");
 }

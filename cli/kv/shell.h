@@ -7,7 +7,7 @@ namespace orrery::cli {
 /// Reads commands from standard input, one a line: get, put, del, cas, scan, members, status, help, quit, and
 /// transactions (shell_transaction.h).
 /// Commands that fail are explained and the shell goes on. Ends with the input; unless that is a terminal, returns how
-/// many have failed, as the first one did.
+/// many have failed, as the first one did, or kInvalidArgument if it ends inside a transaction.
 Status RunShell(Session& session);
 
 /// kInvalidArgument unless there are `low` to `high` words, the command's own included.

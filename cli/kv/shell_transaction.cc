@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cli/common/output.h"
+#include "cli/kv/answers.h"
 #include "cli/kv/scan.h"
 #include "cli/kv/shell.h"
 #include "runtime/clock.h"
@@ -27,7 +28,7 @@ Status ShellTransaction::Begin(const std::vector<std::string>& words) {
     ORRERY_ASSIGN_OR_RETURN(access_, SessionTransactions::Open(session_));
   }
   ORRERY_ASSIGN_OR_RETURN(txn_, access_->client().Begin({.pessimistic = words.size() == 2}, session_.deadline()));
-  Print("transaction {}\n", ToString(txn_->start()));
+  PrintAnswer(session_, {{"start_ts", txn_->start().value()}}, "transaction " + ToString(txn_->start()));
   return Status::Ok();
 }
 
@@ -35,10 +36,10 @@ Status ShellTransaction::Commit() {
   const std::unique_ptr<Transaction> txn = std::move(txn_);
   const Result<Timestamp> committed = txn->Commit(session_.deadline());
   ORRERY_RETURN_IF_ERROR(committed.status());
-  Print("committed at {}\n", ToString(*committed));
+  PrintAnswer(session_, {{"commit_ts", committed->value()}}, "committed at " + ToString(*committed));
   // Whoever meets a key that is not committed by then finds out by itself.
   if (!access_->client().Settle(Deadline::After(session_.runtime.clock.Now(), kSettlePatience)))
-    Print("(some keys follow)\n");
+    Print(session_.json ? stderr : stdout, "(some keys follow)\n");
   return Status::Ok();
 }
 
@@ -69,8 +70,8 @@ Status ShellTransaction::Scan(const std::vector<std::string>& words) {
   const TxnRange rows{
       .begin = range.start, .end = range.end, .limit = static_cast<uint32_t>(std::min<uint64_t>(limit, UINT32_MAX))};
   ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyValue> pairs, txn_->Scan(rows, session_.deadline()));
-  for (const KeyValue& pair : pairs) Print("{}\t{}\n", Printable(pair.key, SIZE_MAX), Printable(pair.value));
-  if (pairs.size() == limit) Print("(perhaps more; scan PREFIX LIMIT)\n");
+  for (const KeyValue& pair : pairs) PrintShellPair(session_, pair);
+  if (pairs.size() == limit) PrintAnswer(session_, {{"more", true}}, "(perhaps more; scan PREFIX LIMIT)");
   return Status::Ok();
 }
 
@@ -85,7 +86,7 @@ Status ShellTransaction::Do(const std::vector<std::string>& words) {
   if (verb == "del") return txn_->Erase(words[1], deadline);
   if (verb == "lock") return txn_->LockKeys({words.begin() + 1, words.end()}, deadline);
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, txn_->Get(words[1], deadline));
-  Print("{}\n", value ? *value : "(absent)");
+  PrintShellValue(session_, words[1], value);
   return Status::Ok();
 }
 

@@ -1,4 +1,5 @@
 """The shell with input from a pipe: what a script learns, and what becomes of transactions that cannot go on."""
+import json
 import re
 import signal
 import subprocess
@@ -64,6 +65,30 @@ class Shell(harness.Cluster):
         code, out, err = self.shell("nonsense\nput k v\nput k\n")
         self.assertEqual((code, out), (harness.USAGE, ["ok"]))
         self.assertIn('2 commands failed, the first: no command "nonsense"', err)
+
+    def test_it_answers_in_json(self):
+        script = 'put k "\\xff"\nget k\nttl k\ncas k a b\nscan\nchecksum\nbegin\nget t\nput t 1\nscan\ncommit\n'
+        lines = [json.loads(line) for line in self.ok("kv", "shell", "-c", self.config, "-o", "json", given=script).splitlines()]
+        self.assertEqual(lines[:5], [{"ok": True}, {"found": True, "key": "k", "value_base64": "/w=="},
+                                     {"found": True, "key": "k", "ttl": None}, {"swapped": False, "current_base64": "/w=="},
+                                     {"key": "k", "value_base64": "/w=="}])
+        self.assertEqual(lines[5]["pairs"], 1)
+        self.assertEqual(lines[7:10], [{"found": False, "key": "t", "value": None}, {"ok": True}, {"key": "t", "value": "1"}])
+        self.assertLess(lines[6]["start_ts"], lines[10]["commit_ts"])
+
+    def test_input_that_ends_inside_a_transaction_fails(self):
+        for end in ("", "quit\n"):
+            code, out, err = self.shell("begin\nput cut 1\n" + end)
+            self.assertEqual((code, out), (harness.USAGE, ["ok"]))
+            self.assertIn("the input ended inside a transaction", err)
+        self.assertEqual(self.shell("begin\nget cut\nrollback\n"), (harness.OK, ["(absent)", "ok"], ""))
+
+    def test_status_shows_the_address_to_which_a_store_has_moved(self):
+        outdated = self.config.with_name("outdated.toml")
+        outdated.write_text(self.config.read_text())
+        self.move(3)
+        rows = [line.split() for line in self.ok("ctl", "status", "-c", outdated).splitlines()]
+        self.assertIn(self.cluster.tables[3]["address"], next(row for row in rows if row[0] == "3"))
 
     def test_all_of_a_transaction_or_nothing(self):
         holder = self.holder("lock busy")
