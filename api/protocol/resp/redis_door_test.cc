@@ -163,6 +163,8 @@ TEST_CASE("RedisDoor: a command that finds no memory for its rest is refused lik
   CHECK(test.Ask("a\r\n*1\r\n$5000\r\n" + std::string(2000, 'x')) ==
         "$1\r\na\r\n-OOM The command had no effect: not enough memory: the store uses 300 MiB, and "
         "limits.memory_bytes is 256 MiB\r\n");
+  // Also if the client is still sending when it is refused.
+  CHECK(test.Ask("*1\r\n$3000000\r\n" + std::string(3'000'000, 'x') + "\r\n").starts_with("-OOM"));
 }
 
 TEST_CASE("RedisDoor: half a command does not keep its connection for ever") {
