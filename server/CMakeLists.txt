@@ -54,7 +54,7 @@ orrery_library(orrery_server
     store/access/password_checker.cc store/access/policy_keeper.cc store/access/request_keys.cc
     store/access/user_directory.cc store/txn/foreign_locks.cc tikv/guarded_methods.cc
     cleanup/cleaner.cc cleanup/cleanup_feed.cc cleanup/cleanup_task.cc cleanup/dead_redis_rows.cc cleanup/expired_raw_rows.cc
-    cleanup/old_versions.cc cleanup/store_cleanup.cc
+    cleanup/store_cleanup.cc cleanup/timer_runner.cc store/txn/version_counts.cc store/txn/version_sweeper.cc
   LIBRARIES
     orrery_cluster_page orrery_backup_proto orrery_region_proto orrery_store_config orrery_known_cluster orrery_pd_service orrery_client orrery_txn orrery_coprocessor
     orrery_kv orrery_error_reply orrery_rpc orrery_http orrery_grpc orrery_redis orrery_tikv_proto orrery_watch_proto nlohmann_json::nlohmann_json)

@@ -5,6 +5,7 @@
 
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_size.h"
+#include "runtime/fiber/long_work.h"
 #include "runtime/runtime.h"
 #include "txn/decide/garbage.h"
 #include "txn/mvcc/reader.h"
@@ -15,43 +16,6 @@ namespace {
 constexpr TunableSize kSearchedRows("size.txn.garbage.searched_rows", 4096);
 constexpr TunableSize kPortionKeys("size.txn.garbage.keys", 256);
 constexpr size_t kPortionRows = 1024;
-
-/// Keys that have something to be removed, as far as a look can tell.
-struct Search {
-  std::vector<Bytes> row_keys;
-  Bytes next;  ///< Where the next search begins; empty: at the end.
-};
-
-/// A key with more than one record up to `removed`, or with one that is no put, has garbage.
-Result<Search> FindGarbage(const RegionSnapshot& snapshot, ByteView from, Timestamp removed) {
-  Search search;
-  const std::unique_ptr<EngineIterator> row = snapshot.Scan(ColumnFamily::kWrite, from, "");
-  row->BypassCache();
-  Bytes key;
-  size_t old_records = 0;
-  size_t rows = 0;
-  for (row->SeekToFirst(); row->Valid(); row->Next()) {
-    ORRERY_ASSIGN_OR_RETURN(const VersionKeyParts parts, ParseVersionKey(row->key()));
-    if (parts.row_key != key) {
-      if (kSearchedRows.ReachedBy(rows) || kPortionKeys.ReachedBy(search.row_keys.size())) {
-        search.next = parts.row_key;
-        break;
-      }
-      key = parts.row_key;
-      old_records = 0;
-    }
-    ++rows;
-    if (parts.at > removed) continue;
-    ORRERY_ASSIGN_OR_RETURN(const CommitRecord record, DecodeCommit(row->value()));
-    if (++old_records == 1 && record.kind == CommitKind::kPut) continue;
-    if (search.row_keys.empty() || search.row_keys.back() != key) search.row_keys.push_back(key);
-    if (!kSearchedRows.ReachedBy(old_records)) continue;
-    search.next = VersionKey(key, Timestamp());  // Behind its versions, which need not be counted.
-    break;
-  }
-  ORRERY_RETURN_IF_ERROR(row->status());
-  return search;
-}
 
 struct KeyGarbage {
   RowChanges rows;
@@ -111,13 +75,9 @@ Status AuditPortion(const RegionSnapshot& snapshot, const std::vector<Bytes>& ro
 }  // namespace
 
 Status EnterSafePoint(Leaders& leaders, RegionId region, Timestamp safe, Deadline deadline) {
-  // The second time everything is applied that was proposed while the first was on its way.
-  for (int i = 0; i < 2; ++i) {
-    ORRERY_ASSIGN_OR_RETURN(Turn turn, leaders.Begin(region, {}, deadline));
-    const GarbagePoints points{.safe = std::max(safe, turn.garbage().safe), .removed = turn.garbage().removed};
-    ORRERY_RETURN_IF_ERROR(turn.RaiseGarbage(points));
-  }
-  return Status::Ok();
+  ORRERY_ASSIGN_OR_RETURN(Turn turn, leaders.Begin(region, {}, deadline));
+  ORRERY_ASSERT(safe <= turn.garbage().safe);
+  return turn.RaiseGarbage({.safe = std::max(safe, turn.garbage().removed), .removed = turn.garbage().removed});
 }
 
 Result<std::vector<OldLock>> FindOldLocks(Leaders& leaders, RegionId region, Timestamp safe, ByteView from,
@@ -134,29 +94,61 @@ Result<std::vector<OldLock>> FindOldLocks(Leaders& leaders, RegionId region, Tim
   return locks;
 }
 
+/// A key with more than one record up to `removed`, or with one that is no put, has garbage.
+Result<GarbageSearch> FindGarbage(const RegionSnapshot& snapshot, ByteView from, Timestamp removed,
+                                  uint64_t kept_rows_max) {
+  GarbageSearch search;
+  const std::unique_ptr<EngineIterator> row = snapshot.Scan(ColumnFamily::kWrite, from, "");
+  row->BypassCache();
+  Bytes key;
+  size_t old_records = 0;
+  for (row->SeekToFirst(); row->Valid(); row->Next()) {
+    YieldAfterWork();
+    ORRERY_ASSIGN_OR_RETURN(const VersionKeyParts parts, ParseVersionKey(row->key()));
+    if (parts.row_key != key) {
+      if (search.kept_rows >= kept_rows_max || kSearchedRows.ReachedBy(search.kept_rows + search.garbage_rows) ||
+          kPortionKeys.ReachedBy(search.row_keys.size())) {
+        search.next = parts.row_key;
+        break;
+      }
+      key = parts.row_key;
+      old_records = 0;
+    }
+    if (parts.at > removed) {
+      ++search.kept_rows;
+      ++search.young_rows;
+      search.newest = std::max(search.newest, parts.at);
+      continue;
+    }
+    ORRERY_ASSIGN_OR_RETURN(const CommitRecord record, DecodeCommit(row->value()));
+    const bool is_kept = ++old_records == 1 && record.kind == CommitKind::kPut;
+    ++(is_kept ? search.kept_rows : search.garbage_rows);
+    if (is_kept) continue;
+    if (search.row_keys.empty() || search.row_keys.back() != key) search.row_keys.push_back(key);
+    if (!kSearchedRows.ReachedBy(old_records)) continue;
+    search.next = VersionKey(key, Timestamp());  // Behind its versions, which need not be counted.
+    break;
+  }
+  ORRERY_RETURN_IF_ERROR(row->status());
+  return search;
+}
+
 Status EnterRemoval(Leaders& leaders, RegionId region, Timestamp removed, Deadline deadline) {
   ORRERY_ASSIGN_OR_RETURN(Turn turn, leaders.Begin(region, {}, deadline));
   ORRERY_ASSERT(removed <= turn.garbage().safe);
   if (removed <= turn.garbage().removed) return Status::Ok();
-  return turn.RaiseGarbage({.safe = turn.garbage().safe, .removed = removed});
+  return turn.RaiseGarbage({.safe = std::max(leaders.safe_point(), removed), .removed = removed});
 }
 
-Result<GarbageCursor> RemoveSomeGarbage(Leaders& leaders, RegionId region, const GarbageCursor& from,
-                                        Deadline deadline) {
-  Search search{.row_keys = {from.row_key}, .next = from.row_key};
-  if (from.from == Timestamp()) {
-    ORRERY_ASSIGN_OR_RETURN(Turn look, leaders.Begin(region, {}, deadline));
-    ORRERY_ASSIGN_OR_RETURN(search, FindGarbage(look.snapshot(), from.row_key, look.garbage().removed));
-    ORRERY_RETURN_IF_ERROR(look.Check());
-  }
-  GarbageCursor next{.row_key = search.next, .from = Timestamp()};
-  if (search.row_keys.empty()) return next;
-  ORRERY_ASSIGN_OR_RETURN(Turn turn, leaders.Begin(region, search.row_keys, deadline));
+Result<GarbageCursor> RemoveSomeGarbage(Leaders& leaders, RegionId region, const std::vector<Bytes>& row_keys,
+                                        const GarbageCursor& from, Deadline deadline) {
+  GarbageCursor next;
+  ORRERY_ASSIGN_OR_RETURN(Turn turn, leaders.Begin(region, row_keys, deadline));
   std::vector<RowChange> rows;
   Probes& probes = leaders.runtime().probes;
   const size_t rows_max = probes.Buggify("txn.garbage.small_portion", 0.5) ? 2 : kPortionRows;
   const size_t records_max = probes.Buggify("txn.garbage.few_records", 0.5) ? 2 : kPortionRows;
-  for (const Bytes& row_key : search.row_keys) {
+  for (const Bytes& row_key : row_keys) {
     const GarbageCursor top{.row_key = row_key, .from = Timestamp()};
     const GarbageCursor& at = row_key == from.row_key ? from : top;
     ORRERY_ASSIGN_OR_RETURN(KeyGarbage garbage, GarbageOf(turn.snapshot(), at, turn.garbage().removed, records_max));
@@ -178,7 +170,7 @@ Result<GarbageCursor> RemoveSomeGarbage(Leaders& leaders, RegionId region, const
     break;
   }
   if (std::min(rows_max, records_max) < kPortionRows) {  // Only where Buggify has cut histories apart.
-    ORRERY_RETURN_IF_ERROR(AuditPortion(turn.snapshot(), search.row_keys, turn.garbage().removed, rows));
+    ORRERY_RETURN_IF_ERROR(AuditPortion(turn.snapshot(), row_keys, turn.garbage().removed, rows));
   }
   ORRERY_RETURN_IF_ERROR(turn.Apply(rows, deadline));
   if (!rows.empty()) ORRERY_PROBE(leaders.runtime().probes, "txn.garbage.removed");

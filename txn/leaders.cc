@@ -1,5 +1,7 @@
 #include "txn/leaders.h"
 
+#include <utility>
+
 #include "raft/region/await_confirmation.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
@@ -46,7 +48,7 @@ Turn::Turn(std::shared_ptr<Led> led, Latches::Hold hold, LockWaits& lock_waits)
       visit_(led_->changes, hold_.empty() ? ByteView() : hold_.first(), hold_.empty() ? ByteView() : hold_.last()),
       lock_waits_(&lock_waits),
       term_(led_->leadership->term()),
-      garbage_(*led_->garbage),
+      garbage_(led_->points()),
       last_untimed_read_(led_->last_untimed_read),
       snapshot_(led_->leadership->Snapshot()) {}
 
@@ -63,7 +65,7 @@ Status Turn::Check() const {
     return Status(StatusCode::kUnavailable, "keys were closed or opened before the command was decided");
   }
   // Else an old transaction might lock a key behind the back of those who resolve old locks.
-  if (garbage_ == *led_->garbage) return Status::Ok();
+  if (garbage_ == led_->points()) return Status::Ok();
   return Status(StatusCode::kUnavailable, "old versions were given up before the command was decided");
 }
 
@@ -135,9 +137,12 @@ Status Turn::Propose(Bytes command) {
   const ScopedStage stage("raft");
   Promise<ApplyOutcome> promise;
   Future<ApplyOutcome> future = promise.GetFuture();
-  led_->leadership->Propose(std::move(command), [promise = std::move(promise)](Result<ApplyOutcome> outcome) mutable {
-    promise.Set(std::move(outcome));
-  });
+  ++led_->proposals;
+  led_->leadership->Propose(std::move(command),
+                            [promise = std::move(promise), led = led_](Result<ApplyOutcome> outcome) mutable {
+                              --led->proposals;
+                              promise.Set(std::move(outcome));
+                            });
   // Without a deadline: the keys are held until the fate of the entry is known, which ends with the term.
   const Result<ApplyOutcome> outcome = future.Get();
   ORRERY_RETURN_IF_ERROR(outcome.status());
@@ -185,15 +190,65 @@ Result<Turn> Leaders::Begin(RegionId region, std::vector<Bytes> row_keys, Deadli
   return Turn(std::move(led), std::move(hold), lock_waits_);
 }
 
+Result<Turn> Leaders::BeginLocking(RegionId region, std::vector<Bytes> row_keys, Deadline deadline) {
+  const auto may_lock = [this](const Led& led) { return !get_safe_point_ || led.knows_safe_point(); };
+  ORRERY_ASSIGN_OR_RETURN(const std::shared_ptr<Led> led, Find(region));
+  if (!may_lock(*led)) {
+    ORRERY_PROBE(runtime_.probes, "txn.leaders.awaits_safe_point");
+    const ScopedStage stage("timestamp");
+    const Deadline soon = deadline.Earlier(Deadline::After(runtime_.clock.Now(), kTimestampPatience.Get()));
+    (void)safe_point_learned_.AwaitUntil(soon, [&] { return led->leadership == nullptr || may_lock(*led); });
+  }
+  ORRERY_ASSIGN_OR_RETURN(Turn turn, Begin(region, std::move(row_keys), deadline));
+  if (may_lock(*turn.led_)) return turn;
+  return Status(StatusCode::kUnavailable, "the store has not yet learned the safe point from the placement driver");
+}
+
+void Leaders::AdoptSafePoint(Timestamp safe) {
+  if (safe <= safe_point_) return;
+  safe_point_ = safe;
+  for (const auto& [region, led] : led_) led->adopted = std::max(led->adopted, safe);
+}
+
+void Leaders::WantSafePoint() {
+  wants_safe_point_ = true;
+  safe_point_wanted_.NotifyAll();
+}
+
+void Leaders::LearnSafePoints() {
+  while (true) {
+    safe_point_wanted_.Await([this] { return std::exchange(wants_safe_point_, false); });
+    // As they are before the question. An earlier leader has confirmed its leadership after it had adopted a point.
+    std::vector<std::pair<std::shared_ptr<Led>, uint64_t>> asking;
+    for (const auto& [region, led] : led_) {
+      if (!led->knows_safe_point()) asking.emplace_back(led, led->leadership->region().epoch.version);
+    }
+    if (asking.empty()) continue;
+    const Result<Timestamp> safe = get_safe_point_(Deadline::After(runtime_.clock.Now(), kTimestampPatience.Get()));
+    if (!safe.ok()) {
+      wants_safe_point_ = true;
+      runtime_.scheduler.SleepFor(kTimestampPause);
+      continue;
+    }
+    for (const auto& [led, version] : asking) {
+      led->adopted = std::max(led->adopted, *safe);
+      led->asked_at_version = version;
+    }
+    safe_point_learned_.NotifyAll();
+  }
+}
+
 void Leaders::OnLeadershipBegins(Leadership& leadership) {
   const RegionId region = leadership.region().id;
   auto led = std::make_shared<Led>();
   led->leadership = &leadership;
   led->garbage = &garbage_of_(region);
+  led->adopted = safe_point_;
   const bool begins = led_.try_emplace(region, led).second;
   ORRERY_ASSERT(begins);
   new_.push_back(std::move(led));
   begun_.NotifyAll();
+  WantSafePoint();
 }
 
 void Leaders::OnLeadershipEnds(RegionId region) {
@@ -201,6 +256,7 @@ void Leaders::OnLeadershipEnds(RegionId region) {
   ORRERY_ASSERT(!ended.empty());
   ended.mapped()->leadership = nullptr;
   std::erase(new_, ended.mapped());
+  safe_point_learned_.NotifyAll();
 }
 
 Result<Timestamp> Leaders::TakeTimestamp(Deadline deadline) {

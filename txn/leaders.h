@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -27,11 +28,20 @@ struct Led {
   bool knows_reads = false;
   /// Of the region's machine, as of its last entry.
   const GarbagePoints* garbage = nullptr;
+  Timestamp adopted;  ///< A safe point that holds although the region's log may lack it.
+  /// The region's version when the leadership last asked the placement driver for the safe point. Earlier leaders, also
+  /// of regions that it has absorbed, may have adopted that without a trace.
+  std::optional<uint64_t> asked_at_version;
+  size_t proposals = 0;  ///< Of transactional commands, whose fate is not yet known.
   /// Of all commit timestamps in the region, as far as the store knows: if it knows of earlier reads, it is the
   /// greatest.
   Timestamp newest_version;
   uint64_t last_untimed_read = 0;  ///< The store's count of untimed reads at the latest one in this region.
   ChangeIndex changes;
+
+  /// The points that hold for its commands. Both require that the leadership goes on.
+  GarbagePoints points() const { return {.safe = std::max(garbage->safe, adopted), .removed = garbage->removed}; }
+  bool knows_safe_point() const { return asked_at_version == leadership->region().epoch.version; }
 };
 
 /// A reader of a region's newest state who has no timestamp (raft/models/local.cc).
@@ -114,6 +124,16 @@ class Leaders final : public LeadershipListener {
   /// its own: never returns. Where nobody runs it, transactions commit in two phases only.
   void LearnReads();
 
+  /// From now on all regions of this store refuse reads below `safe`, and new locks of transactions that began at or
+  /// before it. Requires: the placement driver has logged it.
+  void AdoptSafePoint(Timestamp safe);
+  Timestamp safe_point() const { return safe_point_; }
+  /// From now on a leadership accepts locks only once it has the placement driver's safe point. `get_safe_point` reads
+  /// that linearizably, and stays usable while LearnSafePoints runs.
+  void UseSafePoints(GetTimestamp get_safe_point) { get_safe_point_ = std::move(get_safe_point); }
+  /// Asks for it whenever a leadership begins or its range changes. For a fiber of its own: never returns.
+  void LearnSafePoints();
+
   /// For a snapshot of the region that was taken under the lease, since the last suspension. Nothing: it may hold a
   /// version that a new transaction would not see.
   std::optional<UntimedRead> BeginUntimedRead(RegionId region) const;
@@ -129,6 +149,8 @@ class Leaders final : public LeadershipListener {
   /// Waits for its turn at `row_keys`. kNotLeader, kEpochNotMatch (the region does not hold all of them), kBusy,
   /// kTimeout. Suspends.
   Result<Turn> Begin(RegionId region, std::vector<Bytes> row_keys, Deadline deadline);
+  /// The same for a command that may lock keys. kUnavailable: the leadership does not know the safe point yet.
+  Result<Turn> BeginLocking(RegionId region, std::vector<Bytes> row_keys, Deadline deadline);
 
   Runtime& runtime() { return runtime_; }
   LockTable& lock_table() { return lock_table_; }
@@ -139,14 +161,18 @@ class Leaders final : public LeadershipListener {
   Result<std::shared_ptr<Led>> Find(RegionId region) const;
 
   void OnLeadershipBegins(Leadership& leadership) override;
-  void OnRegionChanged(const Region&) override {}
+  void OnRegionChanged(const Region&) override { WantSafePoint(); }
   void OnLeadershipEnds(RegionId region) override;
 
  private:
+  void WantSafePoint();
+
   Runtime& runtime_;
   GarbageOf garbage_of_;
   GetTimestamp get_timestamp_;
+  GetTimestamp get_safe_point_;
   Timestamp newest_timestamp_;
+  Timestamp safe_point_;
   uint64_t untimed_reads_ = 0;
   uint64_t covered_reads_ = 0;  ///< So many of them came before a timestamp was asked for and received.
   Latches latches_;
@@ -155,6 +181,9 @@ class Leaders final : public LeadershipListener {
   std::map<RegionId, std::shared_ptr<Led>> led_;
   std::vector<std::shared_ptr<Led>> new_;  ///< Do not know of earlier reads yet.
   Condition begun_{"new leaderships"};
+  bool wants_safe_point_ = false;
+  Condition safe_point_wanted_{"safe point wanted"};
+  Condition safe_point_learned_{"safe point"};
 };
 
 }  // namespace orrery::txn

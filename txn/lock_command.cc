@@ -72,7 +72,7 @@ Result<LockAnswer> Commands::Lock(RegionId region, const LockRequest& request, D
 Result<LockAnswer> Commands::TryLock(Locking& locking, RegionId region, const LockRequest& request, Deadline deadline) {
   std::vector<Bytes> row_keys;
   for (const KeyToLock& key : request.keys) row_keys.push_back(key.row_key);
-  ORRERY_ASSIGN_OR_RETURN(Turn turn, leaders_.Begin(region, std::move(row_keys), deadline));
+  ORRERY_ASSIGN_OR_RETURN(Turn turn, leaders_.BeginLocking(region, std::move(row_keys), deadline));
   if (request.terms.start <= turn.garbage().safe) {
     Refusal refusal{
         .kind = Refusal::Kind::kTooOld, .row_key = request.keys.front().row_key, .start = request.terms.start};

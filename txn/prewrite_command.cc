@@ -93,7 +93,7 @@ Result<PrewriteAnswer> Commands::Prewrite(RegionId region, const PrewriteTerms& 
   if (std::any_of(mutations.begin(), mutations.end(), Reads)) {
     leaders_.lock_table().Raise(std::max(terms.start, terms.for_update));
   }
-  ORRERY_ASSIGN_OR_RETURN(Turn turn, leaders_.Begin(region, std::move(row_keys), deadline));
+  ORRERY_ASSIGN_OR_RETURN(Turn turn, leaders_.BeginLocking(region, std::move(row_keys), deadline));
   if (terms.async_commit || terms.one_phase) leaders_.CoverUntimedReads(turn, deadline);
   Prewriting prewriting{.terms = terms, .mutations = mutations, .turn = std::move(turn), .keys = {}, .refusals = {}};
   ORRERY_RETURN_IF_ERROR(DecideKeys(prewriting));

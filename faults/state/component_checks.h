@@ -59,6 +59,9 @@ struct ClusterHistory {
   std::map<uint64_t, RestoreJob> restore_jobs;
   std::map<uint32_t, Watermarks> deleted_keyspaces;
   bool has_erased = false;
+  Timestamp resolved;  ///< The greatest mark that any store was seen to have.
+  Duration next_look_at_expiries{};
+  StateLag expiry_lag;
   /// By region: the last version whose memory of writes was compared with the ledger.
   std::map<RegionId, uint64_t> compared_versions;
   /// By store and directory: the revision of the users and roles that is on the disk.
@@ -78,6 +81,8 @@ struct ProcessHistory {
     std::weak_ptr<const txn::Led> led;
     uint64_t next_timestamp = 0;  ///< When it began.
     StateLag safe_point = {};
+    uint64_t version = 0;     ///< Of its region.
+    Timestamp resolved = {};  ///< The cluster's greatest mark when the leadership began, or got that version.
   };
 
   std::map<RegionId, Leadership> leaderships;
@@ -88,6 +93,9 @@ struct ProcessHistory {
   KeyRangeMap<Timestamp> store_resolved;
   KeyRangeMap<Timestamp> driver_resolved;
   Timestamp removable;
+  Timestamp adopted;
+  StateLag timer_lag;
+  Duration paused{};  ///< Within turns, when its timers were last judged.
   StateLag known_time_lag;
   StateLag policy_lag;
   StateLag driver_safe_point_lag;
@@ -148,7 +156,7 @@ void CheckLeaders(const Inspection& at);
 void CheckLogCache(const Inspection& at);
 void CheckPlacementIndex(const Inspection& at);
 
-/// Marks that must not stay behind. Only for a cluster without faults.
+/// Marks and timers that must not stay behind. Only for a cluster without faults.
 void CheckProgress(const Inspection& at);
 
 }  // namespace orrery::faults

@@ -1,11 +1,16 @@
-// Marks that the manual promises to move on: the time, the users and roles, and the safe points.
+// Marks that the manual promises to move on: the time, the users and roles, the safe points, and the expiry of keys.
 
 #include <algorithm>
+#include <utility>
 
+#include "api/keys.h"
 #include "faults/state/component_checks.h"
+#include "faults/trace/promise_ledger.h"
 #include "runtime/base/probe.h"
 #include "server/node/store_services.h"
+#include "server/redis/data/dead_rows.h"
 #include "sim/world.h"
+#include "txn/mvcc/version_key.h"
 
 namespace orrery::faults {
 namespace {
@@ -34,9 +39,52 @@ void CheckRegionsSafePoints(const Inspection& at) {
     const std::shared_ptr<const txn::Led> led = known.led.lock();
     if (led == nullptr || led->leadership == nullptr || !HoldsTransactions(led->leadership->region())) continue;
     at.rules.About(at.store, region);
-    at.rules.Follows("safe-point", led->garbage->safe.value(), at.cluster.logged.safe_point, at.world.Now(),
+    at.rules.Follows("safe-point", led->points().safe.value(), at.cluster.logged.safe_point, at.world.Now(),
                      known.safe_point);
   }
+}
+
+/// A timer fires within the two seconds that the manual promises, whatever else cleanup has to do. Only other timers
+/// may keep it waiting.
+void CheckTimers(const Inspection& at) {
+  constexpr Duration kFiresWithin = seconds(2);
+  for (const Cleaner& cleaner : at.layers.services.cleanup_.cleaners_) {
+    if (!cleaner.timers_) continue;
+    const uint64_t next_ms = cleaner.task_.due_.timers_.next_ms();
+    const Duration paused = at.world.PausedWithinTurns(NodeIdOf(at.store));
+    const bool was_paused = std::exchange(at.process.paused, paused) != paused;
+    StateLag& lag = at.process.timer_lag;
+    if (was_paused || cleaner.timers_->visits_.full() || lag.target != next_ms + 1) lag = {};
+    if (next_ms > at.layers.data.time().ms()) continue;
+    at.rules.Follows("next-timer", next_ms, next_ms + 1, at.world.Now(), lag, kFiresWithin);
+  }
+}
+
+/// When the first Redis key or field expires that the logs still hold. It ignores the stores' notes and timers.
+uint64_t FirstExpiryMs(const VersionAudit& versions) {
+  uint64_t first_ms = UINT64_MAX;
+  const auto behind = versions.keys_.lower_bound(TxnRow(RedisDataSpan().end));
+  for (auto each = versions.keys_.lower_bound(TxnRow(RedisDataSpan().begin)); each != behind; ++each) {
+    const auto& [key, history] = *each;
+    const auto newest = VersionAudit::ChangeAt(history, txn::kNewest);
+    if (newest == history.versions.end() || history.lock || versions.IsExempt(key)) continue;
+    const txn::CommitRecord& commit = newest->second.record;
+    const Result<RowKeyParts> parts = ParseRowKey(key);
+    if (commit.kind != txn::CommitKind::kPut || !parts.ok()) continue;
+    const Bytes* const value = commit.value ? &*commit.value : versions.LongValue(key, commit.start);
+    if (value == nullptr || RedisRecordPlace(parts->user_key) != parts->user_key) continue;
+    const Result<RedisRecord> record = DecodeRedisRecord(RedisRecordHead(*value));
+    if (record.ok()) first_ms = std::min(first_ms, std::max(record->changes_ms(), PhysicalMs(newest->first)));
+  }
+  return first_ms;
+}
+
+void CheckExpiries(const Inspection& at) {
+  const Duration now = at.world.Now();
+  if (at.ledger == nullptr || now < at.cluster.next_look_at_expiries) return;
+  at.cluster.next_look_at_expiries = now + seconds(5);
+  at.rules.Follows("first-expiry", FirstExpiryMs(at.ledger->versions_), at.cluster.logged.ReachedMs(), now,
+                   at.cluster.expiry_lag);
 }
 
 }  // namespace
@@ -53,6 +101,8 @@ void CheckProgress(const Inspection& at) {
     at.rules.Follows("policy-revision", at.process.policy_revision, logged.access_revision, at.world.Now(),
                      at.process.policy_lag);
   }
+  CheckTimers(at);
+  CheckExpiries(at);
   CheckDriversSafePoint(at);
   CheckRegionsSafePoints(at);
 }

@@ -5,6 +5,7 @@
 #include <doctest/doctest.h>
 
 #include "api/protocol/resp/redis_door.h"
+#include "api/protocol/resp/redis_visit.h"
 #include "faults/cluster/sim_cluster.h"
 #include "faults/state/state_rules.h"
 #include "faults/trace/promise_ledger.h"
@@ -100,11 +101,23 @@ class InspectedStore : public InspectedCluster {
                           .redis = true,
                           .driver = {.versions_kept = seconds(2)},
                           .finalized = true}) {
+    Await([this] { return LayersOf(*world.NodeOf(NodeIdOf(kStore))) && data().time().ms() != 0; });
+    SendToRedis({{"SET", "k", "old"}, {"SET", "k", "v", "EX", "1000"}});  // Garbage, so that there is a removal point.
     Await([this] {
       const Peer* const peer = store().FindByKey(TxnRow("k"));
       return peer != nullptr && peer->machine_as<DataMachine>().garbage().removed != Timestamp() &&
              services().transactions_.garbage_->loop_.fiber_->waiting_in_ == std::string_view("next round") &&
              store().loop_.fiber_->waiting_in_ == std::string_view("store loop") && store().dirty_.empty();
+    });
+  }
+
+  /// Only begins to send them.
+  void SendToRedis(const RedisCommands& commands) {
+    cluster.RunOnOperator("redis", [this, commands](ClientHost& host) {
+      const Deadline deadline = host.DeadlineIn(seconds(60));
+      RedisVisit visit = RedisVisit::Open(host.runtime(), cluster.RedisAddresses().front(), deadline).value();
+      visit.set_password(cluster.RedisPassword());
+      for (const RedisWords& words : commands) visit.Ask(words, deadline).value();
     });
   }
 
@@ -166,12 +179,13 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: what answers have promised abou
   const auto forgotten = std::make_shared<txn::Led>();
   forgotten->leadership = led->leadership;
   forgotten->garbage = led->garbage;
+  forgotten->adopted = led->adopted;
   CHECK(With(led, forgotten) == "state-held/unlearned-leaderships");
 }
 
 TEST_CASE_FIXTURE(InspectedStore, "StateChecker: resolved marks, at each step that combines them") {
   Transactions& transactions = services().transactions_;
-  const Timestamp unsafe = machine().garbage().safe.Next();
+  const Timestamp unsafe = data().transactional().safe_point().Next();
   const auto raised = [&](KeyRangeMap<Timestamp> marks) {
     marks.Raise(TxnRow("k"), TxnRow("l"), unsafe);
     return marks;
@@ -181,6 +195,20 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: resolved marks, at each step th
   CHECK(With(own, raised(own)) == "state-claimed/store-resolved");
   CHECK(With(collected, raised(collected)) == "state-claimed/pd-resolved");
   CHECK(With(transactions.driver_->removable_, unsafe) == "state-claimed/pd-removable");
+}
+
+TEST_CASE_FIXTURE(InspectedStore, "StateChecker: safe points that no region has logged") {
+  txn::Leaders& leaders = data().transactional();
+  CHECK(With(leaders.safe_point_, Timestamp(kHuge)) == "state-claimed/adopted-safe-point");
+
+  // A new leadership that says that it knows the safe point, but has not asked for it.
+  std::shared_ptr<txn::Led>& led = leaders.led_.at(peer().region_id());
+  const GarbagePoints none;
+  const auto presuming = std::make_shared<txn::Led>();
+  presuming->leadership = led->leadership;
+  presuming->garbage = &none;
+  presuming->asked_at_version = led->asked_at_version;
+  CHECK(With(led, presuming) == "state-claimed/learned-safe-point");
 }
 
 TEST_CASE_FIXTURE(InspectedStore, "StateChecker: the safe point passes a hold") {
@@ -227,7 +255,7 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: what a directory must keep") {
   CHECK(After(restart_with_older) == "state-claimed/stored-policy");
 }
 
-TEST_CASE_FIXTURE(InspectedStore, "StateChecker: safe points that stay behind in a cluster without faults") {
+TEST_CASE_FIXTURE(InspectedStore, "StateChecker: safe points and timers that stay behind in a cluster without faults") {
   const auto stop_collector = [this] {
     world.RunInNode(NodeIdOf(kStore), [this](Runtime&) { services().transactions_.garbage_->loop_.Reset(); });
   };
@@ -243,6 +271,19 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: safe points that stay behind in
     state.gc_safe_point_ = state.gc_safe_point().Next();
     state.services_["export"] = {.safe_point = state.gc_safe_point(), .expires_ms = ServiceSafePoint::kNever};
     expected = "state-stalled/safe-point";
+  }
+  Cleaner& redis = services().cleanup_.cleaners_.back();
+  SUBCASE("a timer that does not fire") {
+    world.RunInNode(NodeIdOf(kStore), [&redis](Runtime&) { redis.timers_->running_.Reset(); });
+    SendToRedis({{"EXPIRE", "k", "2"}});
+    expected = "state-stalled/next-timer";
+  }
+  SUBCASE("a key that has lost its timer") {
+    SendToRedis({{"EXPIRE", "k", "2"}});
+    world.RunFor(seconds(1));
+    world.RunInNode(NodeIdOf(kStore),
+                    [&redis](Runtime&) { REQUIRE(redis.task_.due().FireTimers(kHuge, 9).size() == 1); });
+    expected = "state-stalled/first-expiry";
   }
   cluster.OnHealed();
   world.RunUntil([this] { return cluster.LookAtDisks(), false; }, StateRules::kFollowsWithin + seconds(20));
@@ -344,6 +385,7 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: transactions") {
     copy->leadership = led->leadership;
     copy->knows_reads = true;
     copy->garbage = led->garbage;
+    copy->adopted = led->adopted;
     copy->newest_version = led->newest_version;
     return copy;
   };

@@ -51,10 +51,11 @@ void StateRules::Monotonic(const char* item, ByteView begin, ByteView end, const
   });
 }
 
-void StateRules::Follows(const char* item, uint64_t value, uint64_t target, Duration now, StateLag& lag) const {
+void StateRules::Follows(const char* item, uint64_t value, uint64_t target, Duration now, StateLag& lag,
+                         Duration limit) const {
   if (value >= std::min(lag.target, target)) {
     lag = {.target = target, .since = now};
-  } else if (now - lag.since > kFollowsWithin) {
+  } else if (now - lag.since > limit) {
     Report("state-stalled", item,
            fmt::format("is {}, but has been due to reach {} for {} s without faults", value,
                        std::min(lag.target, target), (now - lag.since) / seconds(1)));

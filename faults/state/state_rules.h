@@ -65,9 +65,10 @@ class StateRules {
   /// "state-monotonic" unless, for each key in [begin, end), `mark` and the latest one of `marks` have their values in
   /// the order of their positions. States may be shown in any order, as lagging replicas reach them.
   void Monotonic(const char* item, ByteView begin, ByteView end, const StateMark& mark, Watermarks& marks) const;
-  /// "state-stalled" if `value` has not reached the `target` of an earlier call after kFollowsWithin, nor the present
+  /// "state-stalled" if `value` has not reached the `target` of an earlier call after `limit`, nor the present
   /// one. Only for a cluster without faults.
-  void Follows(const char* item, uint64_t value, uint64_t target, Duration now, StateLag& lag) const;
+  void Follows(const char* item, uint64_t value, uint64_t target, Duration now, StateLag& lag,
+               Duration limit = kFollowsWithin) const;
   /// "replica-divergence" unless every replica of the region has this `digest` at `index`, whether it got there by its
   /// log, a restart or a snapshot.
   void Recovered(LogIndex index, uint64_t digest);

@@ -71,8 +71,31 @@ void CheckResolved(const Inspection& at, const txn::Leaders& leaders, const Garb
     const auto* const led = leaderships.Find(region);
     if (led == nullptr) continue;
     at.rules.About(at.store, region);
-    at.rules.ClaimedAtMost("resolved-point", progress.resolved.value(), (*led)->garbage->safe.value());
+    at.rules.ClaimedAtMost("resolved-point", progress.resolved.value(), (*led)->points().safe.value());
+    at.cluster.resolved = std::max(at.cluster.resolved, progress.resolved);
   }
+}
+
+void NoteAdopted(const Inspection& at, const txn::Led& led) {
+  if (at.ledger != nullptr)
+    at.ledger->OnSafePoint(led.leadership->region().begin, led.leadership->region().end, led.adopted);
+}
+
+/// A store adopts only a safe point that the placement driver has logged, and does so for all regions that it leads.
+void CheckAdopted(const Inspection& at, const txn::Leaders& leaders) {
+  if (std::exchange(at.process.adopted, leaders.safe_point()) == leaders.safe_point()) return;
+  if (at.cluster.logged.is_complete) {
+    at.rules.ClaimedAtMost("adopted-safe-point", leaders.safe_point().value(), at.cluster.logged.safe_point);
+  }
+  for (const auto& [region, led] : leaders.led_) NoteAdopted(at, *led);
+}
+
+/// A leader that accepts locks refuses those that earlier leaders of its keys may have ruled out without a log entry.
+void CheckLearnedSafePoint(const Inspection& at, RegionId region, const ProcessHistory::Leadership& known) {
+  const std::shared_ptr<const txn::Led> led = known.led.lock();
+  if (led == nullptr || led->leadership == nullptr || !led->knows_safe_point()) return;
+  at.rules.About(at.store, region);
+  at.rules.ClaimedAtLeast("learned-safe-point", led->points().safe.value(), known.resolved.value());
 }
 
 }  // namespace
@@ -87,9 +110,16 @@ void NoteLeadership(const Inspection& at, RegionId region) {
   const auto led = all.find(region);
   if (led == all.end()) return;
   ProcessHistory::Leadership& known = at.process.leaderships[region];
-  if (!known.led.owner_before(led->second) && !led->second.owner_before(known.led)) return;
-  known = {.led = led->second, .next_timestamp = at.cluster.next_timestamp_before};
-  if (std::ranges::count(at.process.learning, region) == 0) at.process.learning.push_back(region);
+  const bool is_new = known.led.owner_before(led->second) || led->second.owner_before(known.led);
+  if (is_new) {
+    known = {.led = led->second, .next_timestamp = at.cluster.next_timestamp_before};
+    if (std::ranges::count(at.process.learning, region) == 0) at.process.learning.push_back(region);
+  }
+  const uint64_t version = led->second->leadership->region().epoch.version;
+  if (std::exchange(known.version, version) == version && !is_new) return;
+  known.resolved = at.cluster.resolved;
+  NoteAdopted(at, *led->second);
+  CheckLearnedSafePoint(at, region, known);
 }
 
 void CheckTransactions(const Inspection& at) {
@@ -106,13 +136,17 @@ void CheckTransactions(const Inspection& at) {
   size_t queued = 0;
   for (const auto& [key, queue] : leaders.lock_waits_.keys_) queued += queue.size();
   at.rules.Derived("lock-waiter-count", leaders.lock_waits_.size(), queued);
+  CheckAdopted(at, leaders);
   CheckTimestamps(at, leaders);
   CheckLearnedReads(at);
 }
 
 void CheckLeaderships(const Inspection& at) {
   std::erase_if(at.process.leaderships, [](const auto& entry) { return entry.second.led.expired(); });
-  for (const auto& [region, known] : at.process.leaderships) CheckEarlierReads(at, region, known);
+  for (const auto& [region, known] : at.process.leaderships) {
+    CheckEarlierReads(at, region, known);
+    CheckLearnedSafePoint(at, region, known);
+  }
 }
 
 /// A store resolves its regions, the placement driver collects the stores' marks, and their minimum allows removal.

@@ -143,12 +143,13 @@ void AnswerAudit::VisitLocksInTheWay(const Arrival& arrival, const std::pair<Byt
   }
 }
 
-/// Every region had entered that safe point before any was allowed to collect up to it.
+/// A region that has collected nothing may answer older reads, at a store that has not heard of the safe point yet.
 void AnswerAudit::CheckKept(const char* kind, const Arrival& arrival, ByteView key, Timestamp at) {
-  if (at >= arrival.collectable || at == Timestamp() || versions_.IsExempt(key)) return;
+  const Timestamp collectable = versions_.CollectableAt(key, arrival.garbage_commands);
+  if (at >= collectable || at == Timestamp() || versions_.IsExempt(key)) return;
   report_(PromiseLedger::kInvariant,
           fmt::format("{}: version {} is read, but versions may have been collected up to {}", TracedKey(key),
-                      at.value(), arrival.collectable.value()),
+                      at.value(), collectable.value()),
           kind);
 }
 

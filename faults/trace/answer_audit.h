@@ -55,9 +55,9 @@ class AnswerAudit {
 
   struct Arrival {
     uint64_t prewrites = 0;  ///< How many had been acknowledged.
-    Timestamp collectable;
+    uint64_t garbage_commands = 0;
   };
-  Arrival Now() const { return {.prewrites = prewrites_, .collectable = versions_.collectable()}; }
+  Arrival Now() const { return {.prewrites = prewrites_, .garbage_commands = versions_.garbage_commands()}; }
   void OnRead(const Arrival& arrival, const VersionAudit::Read& read);
   void OnChanges(const Arrival& arrival, const VersionAudit::Changes& changes);
 

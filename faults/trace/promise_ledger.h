@@ -48,7 +48,7 @@ class PromiseLedger {
 
   // ---- Resolved marks: no transaction that began at or before one has a lock there, or will get one. ----
 
-  /// The region that holds [begin, end) has applied this safe point.
+  /// The region that holds [begin, end) has applied this safe point, or its leader has adopted it.
   void OnSafePoint(ByteView begin, ByteView end, Timestamp safe) { safe_points_.Raise(begin, end, safe); }
   /// Records a mark. Returns how much of it is true: the least safe point of the keys, and less than the start of any
   /// of their locks. Requires: the range is not empty.

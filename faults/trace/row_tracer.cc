@@ -61,7 +61,7 @@ void RowTracer::OnCommand(const Region& region, LogPosition at, size_t place, By
       return fmt::format("safe point {}, versions may be collected up to {}", command.garbage.safe.value(),
                          command.garbage.removed.value());
     });
-    audit_.OnGarbagePoints(command.garbage);
+    audit_.OnGarbagePoints(command.garbage, region.begin, region.end);
     ledger_.OnSafePoint(region.begin, region.end, command.garbage.safe);
   } else if (command.kind == DataCommandKind::kFence) {
     for (const KeySpan& range : command.fence.ranges) audit_.Exempt(range.begin, range.end);

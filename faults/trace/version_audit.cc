@@ -92,7 +92,11 @@ std::optional<Timestamp> VersionAudit::OldestLock(ByteView begin, ByteView end, 
 }
 
 /// Removal is allowed on the word of all regions that they have no older lock, whose outcome might be removed.
-void VersionAudit::OnGarbagePoints(const GarbagePoints& points) {
+void VersionAudit::OnGarbagePoints(const GarbagePoints& points, ByteView begin, ByteView end) {
+  ++garbage_commands_;
+  removal_points_.Update(begin, end, [&](ByteView, std::pair<Timestamp, uint64_t>& point) {
+    if (point.first < points.removed) point = {points.removed, garbage_commands_};
+  });
   if (points.removed <= collectable_) return;
   collectable_ = points.removed;
   const auto younger = locked_.upper_bound(collectable_);

@@ -37,7 +37,8 @@ class VersionAudit {
 
   // ---- Changes, in the order of RowTracer. ----
 
-  void OnGarbagePoints(const GarbagePoints& points);
+  /// Of the region that holds [begin, end).
+  void OnGarbagePoints(const GarbagePoints& points, ByteView begin = {}, ByteView end = {});
   void OnLongValue(ByteView version_key, ByteView value) { long_values_[Bytes(version_key)] = value; }
   void OnRecord(ByteView key, Timestamp at, const txn::CommitRecord& record);
   void OnRemoved(ByteView key, Timestamp at);
@@ -58,6 +59,13 @@ class VersionAudit {
   std::optional<Timestamp> OldestLock(ByteView begin, ByteView end, Timestamp up_to) const;
   /// Some region has been allowed to collect versions up to this.
   Timestamp collectable() const { return collectable_; }
+  /// How often a region has been given garbage points.
+  uint64_t garbage_commands() const { return garbage_commands_; }
+  /// Up to when the versions of `key` may be collected, if that has been so since the first `commands`. Else zero.
+  Timestamp CollectableAt(ByteView key, uint64_t commands) const {
+    const auto& [removed, command] = removal_points_.At(key);
+    return command <= commands ? removed : Timestamp();
+  }
 
   /// A snapshot read that a store has answered without an error.
   struct Read {
@@ -122,6 +130,8 @@ class VersionAudit {
   KeyRangeMap<bool> exempt_;
   std::vector<std::pair<Bytes, Timestamp>> removed_;  ///< By the current command.
   Timestamp collectable_;
+  uint64_t garbage_commands_ = 0;
+  KeyRangeMap<std::pair<Timestamp, uint64_t>> removal_points_;  ///< Each with the command that has set it.
 };
 
 }  // namespace orrery::faults

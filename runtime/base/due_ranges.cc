@@ -9,8 +9,9 @@ namespace orrery {
 namespace {
 
 constexpr uint64_t kSlotMsMin = 2048;
-constexpr uint64_t kPromptSlotMsMin = 256;
 constexpr uint64_t kSlotsPerWait = 8;
+constexpr uint64_t kOverflowSlotMsMin = 256;
+constexpr uint64_t kOverflowSlotsPerWait = 16;
 /// More than Note can make.
 constexpr size_t kSlotsMax = 1024;
 /// For the slots together, and again for the ready keys. Coarsening so much takes a few milliseconds.
@@ -18,29 +19,35 @@ constexpr TunableSize kDueBytesMax("size.due_ranges.bytes", size_t{2} << 20);
 constexpr TunableSize kOutlineSpansMax("size.due_ranges.outline_spans", 64);
 constexpr size_t kOutlineKeyBytes = 32;
 
-/// A span around [begin, end) whose bounds have at most `bytes` bytes.
-KeySpan Shortened(ByteView begin, ByteView end, size_t bytes) {
-  return {.begin = Bytes(begin.substr(0, bytes)),
-          .end = end.size() <= bytes ? Bytes(end) : SpanOfPrefix(end.substr(0, bytes)).end};
-}
-
 }  // namespace
 
 uint64_t DueRanges::SlotOf(uint64_t due_ms) const {
   due_ms = std::max(due_ms, now_ms_);
-  const uint64_t width =
-      std::max(is_prompt_ ? kPromptSlotMsMin : kSlotMsMin, std::bit_floor((due_ms - now_ms_) / kSlotsPerWait));
-  return is_prompt_ && width > kPromptSlotMsMin ? due_ms & ~(width - 1) : due_ms | (width - 1);
+  return due_ms | (std::max(kSlotMsMin, std::bit_floor((due_ms - now_ms_) / kSlotsPerWait)) - 1);
 }
 
 void DueRanges::Note(const KeySpan& span, uint64_t due_ms) {
   NoteAt(span, now_ms_ == 0 ? kUnread : SlotOf(due_ms));
 }
 
-void DueRanges::SetPrompt(bool is_prompt) {
-  if (std::exchange(is_prompt_, is_prompt) == is_prompt) return;
-  const SpanSet noted = outline_;
-  for (const auto& [begin, end] : noted.spans()) NoteUnread({.begin = begin, .end = end});
+/// The slot does not depend on when it is asked for, so visits that set the same timers again add no further visits.
+uint64_t DueRanges::SlotOfOverflow(KeyTimers::Timer timer) const {
+  const uint64_t wait_ms = timer.due_ms - std::min(timer.due_ms, timer.since_ms);
+  const uint64_t width = std::max(kOverflowSlotMsMin, std::bit_floor(wait_ms / kOverflowSlotsPerWait));
+  const uint64_t early_end = (timer.due_ms - std::min(timer.due_ms, width / 2)) & ~(width - 1);
+  return early_end > now_ms_ + 1 ? early_end - 1 : std::max(timer.due_ms, now_ms_) | (width - 1);
+}
+
+void DueRanges::SetTimer(ByteView key, KeyTimers::Timer timer) {
+  if (!outline_.Contains(key)) WidenOutline(SpanOfPrefix(key));
+  timers_.Set(key, timer, [this](ByteView late_key, KeyTimers::Timer late) {
+    NoteAt(SpanOfPrefix(late_key), SlotOfOverflow(late));
+  });
+}
+
+void DueRanges::EndTimer(ByteView key) {
+  timers_.End(key);
+  has_finished_ = true;
 }
 
 void DueRanges::NoteAt(const KeySpan& span, uint64_t slot_ms) {
@@ -65,7 +72,7 @@ void DueRanges::FitSlots() {
 
 /// By a shorter prefix each time, so that a stream of similar keys is soon inside.
 void DueRanges::WidenOutline(const KeySpan& span) {
-  outline_.Add(Shortened(span.begin, span.end, kOutlineKeyBytes - std::min(widenings_++, kOutlineKeyBytes - 1)));
+  outline_.Add(ShortenedSpan(span.begin, span.end, kOutlineKeyBytes - std::min(widenings_++, kOutlineKeyBytes - 1)));
   outline_changed_ = true;
 }
 
@@ -75,11 +82,12 @@ void DueRanges::ShrinkOutline() {
   SpanSet outline;
   const auto add = [&outline](const SpanSet& set) {
     for (const auto& [begin, end] : set.spans()) {
-      outline.Add(Shortened(begin, end, kOutlineKeyBytes));
+      outline.Add(ShortenedSpan(begin, end, kOutlineKeyBytes));
       if (kOutlineSpansMax.ReachedBy(outline.spans().size())) outline.Coarsen();
     }
   };
   add(ready_);
+  add(timers_.Prefixes(kOutlineKeyBytes, kOutlineSpansMax.Get()));
   for (const auto& [slot_ms, slot] : slots_) add(slot);
   outline_changed_ |= outline.spans() != outline_.spans();
   outline_ = std::move(outline);
@@ -122,18 +130,16 @@ void DueRanges::Finish(const KeySpan& span) {
   has_finished_ = true;
 }
 
-std::optional<Bytes> DueRanges::FirstNoted(const KeySpan& within, uint64_t first_ms, uint64_t last_ms) const {
-  std::optional<Bytes> first;
-  const auto search = [&](const SpanSet& set) {
-    std::optional<KeySpan> found = set.FirstIn(within);
-    if (found && (!first || found->begin < *first)) first = std::move(found->begin);
-  };
-  search(ready_);
-  if (const auto unread = slots_.find(kUnread); unread != slots_.end()) search(unread->second);
-  for (auto slot = slots_.lower_bound(first_ms); slot != slots_.end() && slot->first <= last_ms; ++slot) {
-    search(slot->second);
-  }
-  return first;
+bool DueRanges::IsNoted(ByteView key) const {
+  return ready_.Contains(key) ||
+         std::ranges::any_of(slots_, [key](const auto& slot) { return slot.second.Contains(key); });
+}
+
+SpanSet DueRanges::AllNoted() const {
+  SpanSet all = timers_.Prefixes(SIZE_MAX, SIZE_MAX);
+  all.Add(ready_);
+  for (const auto& [slot_ms, slot] : slots_) all.Add(slot);
+  return all;
 }
 
 }  // namespace orrery

@@ -3,7 +3,9 @@
 #include <map>
 #include <optional>
 #include <utility>
+#include <vector>
 
+#include "runtime/base/key_timers.h"
 #include "runtime/base/span_set.h"
 
 namespace orrery {
@@ -15,6 +17,7 @@ namespace orrery {
 ///   Note...  ->  a slot  ->  Advance  ->  ready  ->  Finish
 ///
 /// One worker calls Advance and Finish, so what is noted during its visit to a key is never finished by that visit.
+/// Keys that must be visited on time get timers instead, which any number of other workers may fire.
 class DueRanges {
  public:
   /// Two special slots.
@@ -24,10 +27,6 @@ class DueRanges {
   /// Ready from `due_ms` on, later by up to two seconds or an eighth of the wait: so visits to a slot find many keys
   /// due. Before the first Advance it is NoteUnread.
   void Note(const KeySpan& span, uint64_t due_ms);
-  /// While it is prompt, Note is late by a quarter of a second at most, and otherwise early: then a visitor has to note
-  /// again what is not due. A change makes all noted keys unread.
-  void SetPrompt(bool is_prompt);
-  bool is_prompt() const { return is_prompt_; }
   /// Ready at `slot_ms`, or earlier if there are too many slots.
   void NoteAt(const KeySpan& span, uint64_t slot_ms);
   /// Nobody knows when these keys are due. They are ready at once, and their visitor notes what it finds.
@@ -42,11 +41,22 @@ class DueRanges {
   const SpanSet& ready() const { return ready_; }
   /// Whether some of `span` was noted as unread, and is not finished.
   bool IsUnread(const KeySpan& span) const;
+  bool has_unread() const { return !unread_.spans().empty() || slots_.contains(kUnread); }
   /// `span` was visited, and is no longer ready.
   void Finish(const KeySpan& span);
 
-  /// The first key in `within` that is ready, unread, or in a slot from `first_ms` to `last_ms`.
-  std::optional<Bytes> FirstNoted(const KeySpan& within, uint64_t first_ms = 0, uint64_t last_ms = kNever) const;
+  /// For the rows that begin with `key`. If there is no room for a timer, these become ready somewhat before their
+  /// time, and the visitor must set it again. If there is still none, they are ready late, by up to a sixteenth of
+  /// their wait or a quarter of a second.
+  void SetTimer(ByteView key, KeyTimers::Timer timer);
+  /// As KeyTimers::Fire and KeyTimers::End. A key counts as noted until its visit has ended.
+  std::vector<Bytes> FireTimers(uint64_t now_ms, size_t count) { return timers_.Fire(now_ms, count); }
+  void EndTimer(ByteView key);
+
+  /// Whether `key` is ready or in a slot. Timers do not count.
+  bool IsNoted(ByteView key) const;
+  /// All that is ready, in a slot or has a timer. It costs as much as the notes do.
+  SpanSet AllNoted() const;
 
   /// A few short spans that contain all keys which are noted and not finished. It changes rarely, so that it can be
   /// stored with the writes that cause notes.
@@ -57,14 +67,15 @@ class DueRanges {
 
  private:
   uint64_t SlotOf(uint64_t due_ms) const;
+  uint64_t SlotOfOverflow(KeyTimers::Timer timer) const;
   void FitReady();
   void WidenOutline(const KeySpan& span);
   void FitSlots();
 
   uint64_t now_ms_ = 0;
-  bool is_prompt_ = false;
   std::map<uint64_t, SpanSet> slots_;
   size_t slot_bytes_ = 0;
+  KeyTimers timers_;
   SpanSet ready_;
   SpanSet unread_;  ///< Of the ready keys.
   SpanSet outline_;

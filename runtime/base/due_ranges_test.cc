@@ -1,10 +1,12 @@
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 #include <bitset>
+#include <map>
 #include <vector>
 
 #include "runtime/base/due_ranges.h"
 #include "runtime/base/random.h"
+#include "runtime/base/tunable_size.h"
 
 namespace orrery {
 namespace {
@@ -119,31 +121,83 @@ TEST_CASE("DueRanges: too many keys cost precision within their prefix, and none
   }
 }
 
-TEST_CASE("DueRanges: while it is prompt, a key is visited a few times, and last within a quarter of a second") {
-  for (const uint64_t due_ms : {1001U, 3000U, 61'000U, 1'800'999U, 86'400'123U}) {
+/// Room for about so many timers.
+class FewTimers final : public SizeOverride {
+ public:
+  explicit FewTimers(size_t timers) : bytes_(timers * 185) {}
+  size_t SizeAt(const char* site) override { return ByteView(site) == "size.key_timers.bytes" ? bytes_ : 0; }
+
+ private:
+  size_t bytes_;
+};
+
+TEST_CASE("DueRanges: a key has its earliest timer, and one that is set during its visit outlasts that") {
+  DueRanges due;
+  const Bytes key = NumberKey(1).begin;
+  for (const uint64_t due_ms : {900, 500, 700}) due.SetTimer(key, {.due_ms = due_ms});
+  CHECK(due.FireTimers(499, 9).empty());
+  CHECK(due.FireTimers(500, 9) == std::vector<Bytes>{key});
+  due.ShrinkOutline();
+  CHECK(due.outline().Covers(NumberKey(1)));
+  due.SetTimer(key, {.due_ms = 600});
+  CHECK(due.FireTimers(1000, 9).empty());
+  due.EndTimer(key);
+  CHECK(due.FireTimers(600, 9) == std::vector<Bytes>{key});
+  CHECK(due.AllNoted().Contains(key));
+  due.EndTimer(key);
+  due.ShrinkOutline();
+  CHECK(due.outline().spans().empty());
+  CHECK(due.FireTimers(1000, 9).empty());
+}
+
+TEST_CASE("DueRanges: timers that do not fit come back in time, or late by a sixteenth of their wait") {
+  constexpr uint64_t kKeys = 1000;
+  constexpr uint64_t kWaitMs = 256'000;
+  constexpr uint64_t kStepMs = 250;
+  const auto timer_of = [](uint64_t key) {
+    const uint64_t since_ms = 1000 + key * 7919 % kKeys * kWaitMs / kKeys;
+    return KeyTimers::Timer{.due_ms = since_ms + kWaitMs, .since_ms = since_ms};
+  };
+  for (const size_t room : {kKeys / 10, kKeys / 100}) {
+    const FewTimers few(room);
     DueRanges due;
-    due.Advance(1000);
-    due.Note(NumberKey(1), due_ms);
-    due.SetPrompt(true);
-    int visits = 0;
-    for (uint64_t now_ms = 1000;; now_ms += 50) {
-      REQUIRE(now_ms < due_ms + 350);
+    due.Advance(1);
+    std::map<Bytes, KeyTimers::Timer> live;
+    for (uint64_t key = 0; key < kKeys; ++key) live[NumberKey(key).begin] = timer_of(key);
+    for (const auto& [key, timer] : live) due.SetTimer(key, timer);
+    due.ShrinkOutline();
+    for (const auto& [key, timer] : live) REQUIRE(due.outline().Contains(key));
+    uint64_t latest_ms = 0;
+    uint64_t passes = 0;
+    for (uint64_t now_ms = 1000; !live.empty(); now_ms += kStepMs) {
+      REQUIRE(now_ms < 3 * kWaitMs);
+      const auto visit = [&](const Bytes& key) {
+        const auto found = live.find(key);
+        if (found == live.end()) return;
+        if (found->second.due_ms > now_ms) return due.SetTimer(key, found->second);
+        latest_ms = std::max(latest_ms, now_ms - found->second.due_ms);
+        live.erase(found);
+      };
+      for (const Bytes& key : due.FireTimers(now_ms, kKeys)) {
+        visit(key);
+        due.EndTimer(key);
+      }
       due.Advance(now_ms);
       if (due.ready().spans().empty()) continue;
-      ++visits;
-      if (now_ms >= due_ms) break;
-      due.Note(NumberKey(1), due_ms);
+      ++passes;
+      for (uint64_t key = 0; key < kKeys; ++key) visit(NumberKey(key).begin);  // As if the notes were one range.
       due.Finish(SpanOfPrefix("k"));
     }
-    CHECK(visits <= 8);
+    CHECK(latest_ms <= kStepMs + (room == kKeys / 10 ? 0 : kWaitMs / 16));
+    CHECK(passes <= 35);
   }
 }
 
 TEST_CASE("DueRanges: beyond the number of slots, keys are ready earlier") {
   DueRanges due;
   for (uint64_t slot = 1; slot <= 2000; ++slot) due.NoteAt(NumberKey(slot), slot);
-  CHECK((due.FirstNoted(SpanOfPrefix("k"), 7, 9) == NumberKey(7).begin));
-  CHECK_FALSE(due.FirstNoted(NumberKey(10), 7, 9).has_value());
+  CHECK(due.IsNoted(NumberKey(2000).begin));
+  CHECK_FALSE(due.IsNoted(NumberKey(2001).begin));
   due.Advance(1024);
   CHECK(due.ready().spans().size() == 2000);
 }

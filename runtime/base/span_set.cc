@@ -23,6 +23,11 @@ KeySpan SpanOfPrefix(ByteView prefix) {
   return span;
 }
 
+KeySpan ShortenedSpan(ByteView begin, ByteView end, size_t bytes) {
+  return {.begin = Bytes(begin.substr(0, bytes)),
+          .end = end.size() <= bytes ? Bytes(end) : SpanOfPrefix(end.substr(0, bytes)).end};
+}
+
 SpanSet::Spans::const_iterator SpanSet::Reaching(ByteView key) const {
   const auto next = spans_.upper_bound(key);
   return next != spans_.begin() && std::prev(next)->second > key ? std::prev(next) : next;
@@ -92,6 +97,11 @@ std::optional<KeySpan> SpanSet::FirstIn(const KeySpan& within) const {
   const auto at = Reaching(within.begin);
   if (within.begin >= within.end || at == spans_.end() || at->first >= within.end) return std::nullopt;
   return KeySpan{.begin = std::max(at->first, within.begin), .end = std::min(at->second, within.end)};
+}
+
+bool SpanSet::Contains(ByteView key) const {
+  const auto at = Reaching(key);
+  return at != spans_.end() && at->first <= key;
 }
 
 bool SpanSet::Covers(const KeySpan& span) const {

@@ -9,6 +9,8 @@ namespace orrery {
 
 /// All keys that begin with `prefix`. Without an upper end if it consists of 0xff bytes.
 KeySpan SpanOfPrefix(ByteView prefix);
+/// A span around [begin, end) whose bounds have at most `bytes` bytes.
+KeySpan ShortenedSpan(ByteView begin, ByteView end, size_t bytes);
 
 /// A set of keys, kept as disjoint spans. Every span that is given to it needs an upper end. Nothing suspends.
 class SpanSet {
@@ -24,6 +26,7 @@ class SpanSet {
   /// The first keys of the set that lie in `within`.
   std::optional<KeySpan> FirstIn(const KeySpan& within) const;
   bool Covers(const KeySpan& span) const;
+  bool Contains(ByteView key) const;
 
   const Spans& spans() const { return spans_; }
   /// An estimate of its memory.

@@ -1,6 +1,7 @@
 #include "server/cleanup/cleaner.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"
@@ -11,30 +12,23 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
 #include "runtime/runtime.h"
+#include "server/store/replica_rows.h"
 
 namespace orrery {
 namespace {
 
 constexpr TunableDuration kCleanupRound("timeout.cleanup.round", seconds(2), milliseconds(100));
-constexpr Duration kPromptCleanupRound = milliseconds(250);
 constexpr TunableDuration kOutlineInterval("timeout.cleanup.outline", seconds(10), milliseconds(100));
 constexpr TunableDuration kAfterCleanupError("timeout.cleanup.after_error", seconds(5), milliseconds(50));
-/// Single failures are normal while leaders change.
-constexpr uint32_t kCleanupFailuresPerWarning = 12;
 /// If less than this part of a portion was due, a pause follows that is so many times as long as reading it took.
 constexpr size_t kPoorYieldPart = 8;
 constexpr int kPausePerReading = 3;
-constexpr Duration kPortionsPause = milliseconds(1);
-
-bool HasRows(const Peer* peer) {
-  return peer != nullptr && peer->region_id() != kPdRegion && peer->initialised() && !peer->installing() &&
-         !peer->stopped() && !peer->frozen();
-}
 
 }  // namespace
 
 Cleaner::Cleaner(Runtime& runtime, Store& store, CleanupTask& task) : runtime_(runtime), store_(store), task_(task) {
   running_ = runtime_.domain.Spawn({"cleanup", Hash64(task.name())}, [this] { Run(); });
+  if (task.has_timers()) timers_.emplace(runtime, store, task);
 }
 
 Duration Cleaner::backlog() const {
@@ -45,9 +39,9 @@ Duration Cleaner::backlog() const {
 
 void Cleaner::Run() {
   for (Instant next_outline = Instant::Min(), next_regular = Instant::Min();;) {
-    task_.due().SetPrompt(task_.is_awaited());
     const Instant began = runtime_.clock.Now();
-    const Instant next_round = began + (task_.due().is_prompt() ? kPromptCleanupRound : kCleanupRound.Get());
+    // Timers that have found no room become ready here.
+    const Instant next_round = began + (timers_ ? TimerRunner::kTick : kCleanupRound.Get());
     if (const uint64_t now_ms = task_.NowMs(); now_ms != 0) {
       task_.due().Advance(now_ms);
       const bool is_regular = began >= next_regular;
@@ -131,7 +125,7 @@ void Cleaner::Audit() {
   audited_ = next == store_.peers().end() ? RegionId() : next->first;
   if (!audited_.valid()) return;
   const RegionSnapshot state = next->second->Snapshot();
-  const DueRanges notes = task_.due();
+  const SpanSet notes = task_.due().AllNoted();
   std::optional<KeySpan> keys = task_.ScopeIn(state.region().begin, state.region().end);
   // The border has just been noted, and judging its rows would keep the region of their record awake.
   if (keys) keys->begin = task_.EndOfBorder(*keys);
@@ -139,7 +133,7 @@ void Cleaner::Audit() {
   if (!keys || keys->begin >= keys->end || !task_.Read(*keys, portion).ok()) return;
   for (const CleanupPortion::Finding& finding : portion.findings) {
     ORRERY_PROBE(runtime_.probes, "server.cleanup.audited");
-    ORRERY_ASSERT_THAT(notes.FirstNoted(SpanOfPrefix(finding.span.begin)) == finding.span.begin,
+    ORRERY_ASSERT_THAT(notes.Contains(finding.span.begin),
                        fmt::format("cleanup ({}) has forgotten the row {}", name(), Printable(finding.span.begin)));
   }
 }
@@ -149,7 +143,7 @@ Result<bool> Cleaner::Clean(RegionId region, Pass& pass) {
   if (!HasRows(peer)) return false;
   if (peer->applies_in_portions()) {
     // The notes are ahead of its state, so a visit would use them up for nothing.
-    pass.not_before = runtime_.clock.Now() + kPortionsPause;
+    pass.not_before = runtime_.clock.Now() + kCleanupPortionsPause;
     return true;
   }
   const bool is_leader = peer->is_leader();
@@ -173,7 +167,7 @@ Result<bool> Cleaner::Clean(RegionId region, Pass& pass) {
   read_rows_ += portion.rows;
   std::vector<Bytes> rows;
   for (const CleanupPortion::Finding& finding : portion.findings) {
-    task_.NoteAgain(finding, due.IsUnread(finding.span));
+    task_.NoteAgain(finding, due.now_ms(), due.IsUnread(finding.span));
     // A restore may have closed it.
     if (finding.due_ms <= due.now_ms() && state.CheckOpen(finding.span.begin).ok()) rows.push_back(finding.span.begin);
     YieldAfterWork();
@@ -184,8 +178,15 @@ Result<bool> Cleaner::Clean(RegionId region, Pass& pass) {
   ORRERY_PROBE(runtime_.probes, "server.cleanup.portion");
   due.Finish(visited);
   pass.from = visited.end;
+  if (visited.end < rest->end && !portion.findings.empty() && visited.end < portion.findings.back().span.end) {
+    // The rest of a large collection waits for the keys behind it, which may have timers that nobody knows of yet.
+    pass.from = portion.findings.back().span.end;
+    pass.has_skipped = true;
+  }
   if (is_poor) runtime_.scheduler.SleepFor(std::min(reading * kPausePerReading, kCleanupRound.Get()));
-  return visited.end < rest->end;
+  if (pass.from < rest->end) return true;
+  pass.from.clear();
+  return std::exchange(pass.has_skipped, false);
 }
 
 }  // namespace orrery

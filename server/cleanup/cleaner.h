@@ -6,6 +6,7 @@
 #include "runtime/base/time.h"
 #include "runtime/fiber/task.h"
 #include "server/cleanup/cleanup_task.h"
+#include "server/cleanup/timer_runner.h"
 
 namespace orrery {
 
@@ -14,7 +15,7 @@ struct Runtime;
 
 /// Does one cleanup task on one store, in a fiber of its own. Every replica reads its keys that are due, in portions,
 /// and the leader removes what it finds. So a new leader knows all that the old one did, and goes on at once with what
-/// it had left to it.
+/// it had left to it. A TimerRunner sees to the task's timers.
 class Cleaner {
  public:
   /// Starts. The arguments outlive it. Does not suspend.
@@ -23,7 +24,7 @@ class Cleaner {
   const char* name() const { return task_.name(); }
   /// How long the oldest unfinished pass over a region has been waiting or running.
   Duration backlog() const;
-  uint64_t read_rows() const { return read_rows_; }
+  uint64_t read_rows() const { return read_rows_ + (timers_ ? timers_->read_rows() : 0); }
 
  private:
   /// Over the keys of one region that are ready.
@@ -32,6 +33,7 @@ class Cleaner {
     Bytes from = {};
     Instant not_before = Instant::Min();
     uint32_t failures = 0;
+    bool has_skipped = false;  ///< Some keys before `from` are still ready.
   };
 
   void Run();
@@ -51,6 +53,7 @@ class Cleaner {
   SpanSet left_to_leaders_;  ///< The keys of regions in which it has found due rows as a follower.
   RegionId audited_;
   uint64_t read_rows_ = 0;
+  std::optional<TimerRunner> timers_;
   Task running_;
 };
 

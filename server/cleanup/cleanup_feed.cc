@@ -2,58 +2,77 @@
 
 #include <utility>
 
+#include "api/keys.h"
+#include "txn/mvcc/version_key.h"
+
 namespace orrery {
 namespace {
+
+/// Release 0.3.0 stores the outline of its notes of versions under the same name, and with the same meaning.
+constexpr ByteView kVersionsName = "versions";
+/// A long value counts as a version for each so many bytes.
+constexpr size_t kValueBytesPerVersion = 1024;
 
 void EncodeOutline(const SpanSet& outline, Encoder& out) {
   out.Varint(outline.spans().size());
   for (const auto& [begin, end] : outline.spans()) out.LengthPrefixed(begin).LengthPrefixed(end);
 }
 
-/// Only what lies in the scope of `task`.
-std::vector<KeySpan> DecodeOutline(Decoder& in, const CleanupTask& task) {
+std::vector<KeySpan> DecodeOutline(Decoder& in) {
   std::vector<KeySpan> spans;
   for (uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
-    const KeySpan stored{.begin = Bytes(in.LengthPrefixed()), .end = Bytes(in.LengthPrefixed())};
-    std::optional<KeySpan> span = task.ScopeIn(stored.begin, stored.end);
-    if (span && !span->empty()) spans.push_back(*std::move(span));
+    spans.push_back({.begin = Bytes(in.LengthPrefixed()), .end = Bytes(in.LengthPrefixed())});
   }
   return spans;
 }
 
-void RestoreNotes(DueRanges& notes, const std::vector<KeySpan>& spans, uint64_t slot_ms) {
-  for (const KeySpan& span : spans) notes.NoteAt(span, slot_ms);
-  notes.ShrinkOutline();
+struct StoredOutlines {
+  std::vector<KeySpan> due;
+  std::vector<KeySpan> remembered;
+};
+
+/// All keys are due if `summary` says nothing of `name`. An empty summary is that of an engine without rows.
+StoredOutlines FindOutlines(const std::optional<Bytes>& summary, ByteView name) {
+  if (summary && summary->empty()) return {};
+  for (Decoder in(summary ? ByteView(*summary) : ByteView()); in.ok() && !in.AtEnd();) {
+    const ByteView stored_name = in.LengthPrefixed();
+    StoredOutlines outlines{.due = DecodeOutline(in), .remembered = DecodeOutline(in)};
+    if (in.ok() && stored_name == name) return outlines;
+  }
+  return {.due = {KeySpan()}, .remembered = {}};
 }
 
-/// False if `summary` says nothing of `task`.
-bool RestoreTask(ByteView summary, CleanupTask& task) {
-  for (Decoder in(summary); in.ok() && !in.AtEnd();) {
-    const ByteView name = in.LengthPrefixed();
-    const std::vector<KeySpan> due = DecodeOutline(in, task);
-    const std::vector<KeySpan> remembered = DecodeOutline(in, task);
-    if (!in.ok() || name != task.name()) continue;
-    RestoreNotes(task.due(), due, DueRanges::kUnread);
-    if (DueRanges* const notes = task.remembered()) RestoreNotes(*notes, remembered, DueRanges::kNever);
-    return true;
+void RestoreNotes(const CleanupTask& task, DueRanges& notes, const std::vector<KeySpan>& spans, uint64_t slot_ms) {
+  for (const KeySpan& stored : spans) {
+    const std::optional<KeySpan> span = task.ScopeIn(stored.begin, stored.end);
+    if (span && !span->empty()) notes.NoteAt(*span, slot_ms);
   }
-  return summary.empty();
+  notes.ShrinkOutline();
 }
 
 }  // namespace
 
-CleanupFeed::CleanupFeed(Engine& engine, std::vector<CleanupTask*> tasks)
-    : engine_(engine), tasks_(std::move(tasks)), puts_(tasks_.size()) {
+CleanupFeed::CleanupFeed(Engine& engine, std::vector<CleanupTask*> tasks, VersionCounts& versions)
+    : engine_(engine), tasks_(std::move(tasks)), versions_(versions), puts_(tasks_.size()) {
   const std::optional<Bytes> summary = engine_.Observe(this);
   for (CleanupTask* const task : tasks_) {
-    if (!summary || !RestoreTask(*summary, *task)) task->due().NoteUnread(task->scope());
+    const StoredOutlines stored = FindOutlines(summary, task->name());
+    RestoreNotes(*task, task->due(), stored.due, DueRanges::kUnread);
+    if (DueRanges* const notes = task->remembered()) RestoreNotes(*task, *notes, stored.remembered, DueRanges::kNever);
   }
+  const StoredOutlines counted = FindOutlines(summary, kVersionsName);
+  for (const KeySpan& span : counted.due) versions_.Forget(span.begin, span.end);
 }
 
 void CleanupFeed::OnWrite(const WriteBatch& batch) {
   batch.ForEach([this](const WriteBatch::Change& change) {
     const bool has_data = change.family == ColumnFamily::kData || change.family == ColumnFamily::kWrite;
     if (!has_data || change.kind != WriteBatch::Kind::kPut) return;
+    if (change.key.starts_with(static_cast<char>(KeyMode::kTransactional))) {
+      const Result<txn::VersionKeyParts> version = txn::ParseVersionKey(change.key);
+      const size_t count = change.family == ColumnFamily::kWrite ? 1 : change.value.size() / kValueBytesPerVersion;
+      if (version.ok()) versions_.Count(change.key, version->at, count);
+    }
     for (size_t i = 0; i < tasks_.size(); ++i) {
       if (tasks_[i]->scope().Contains(change.key)) puts_[i].push_back(change);
     }
@@ -65,6 +84,7 @@ void CleanupFeed::OnWrite(const WriteBatch& batch) {
 }
 
 void CleanupFeed::OnImport(const KeyRange& range) {
+  if (range.family == ColumnFamily::kWrite) versions_.Forget(range.begin, range.end);
   if (range.family != ColumnFamily::kData) return;
   for (CleanupTask* const task : tasks_) {
     if (const std::optional<KeySpan> keys = task->ScopeIn(range.begin, range.end)) task->due().NoteUnread(*keys);
@@ -77,6 +97,7 @@ std::optional<Bytes> CleanupFeed::TakeSummary() {
     has_changed |= task->due().TakeOutlineChange();
     if (DueRanges* const notes = task->remembered()) has_changed |= notes->TakeOutlineChange();
   }
+  has_changed |= versions_.TakeOutlineChange();
   if (!has_changed) return std::nullopt;
   Bytes summary;
   Encoder out(summary);
@@ -85,6 +106,9 @@ std::optional<Bytes> CleanupFeed::TakeSummary() {
     EncodeOutline(task->due().outline(), out);
     EncodeOutline(task->remembered() == nullptr ? SpanSet() : task->remembered()->outline(), out);
   }
+  out.LengthPrefixed(kVersionsName);
+  EncodeOutline(versions_.outline(), out);
+  EncodeOutline(SpanSet(), out);
   return summary;
 }
 

@@ -3,12 +3,13 @@
 #include <vector>
 
 #include "server/cleanup/cleanup_task.h"
+#include "server/store/txn/version_counts.h"
 #include "storage/row_observer.h"
 
 namespace orrery {
 
-/// Shows cleanup tasks the rows that enter a store's engine, on leaders and followers alike, and carries the outlines
-/// of their notes across restarts:
+/// Shows cleanup tasks and version counts the rows that enter a store's engine, on leaders and followers alike, and
+/// carries the outlines of their notes across restarts:
 ///
 ///   summary := { name:length-prefixed due:outline remembered:outline }
 ///   outline := count:varint { begin:length-prefixed end:length-prefixed }
@@ -16,8 +17,8 @@ namespace orrery {
 /// A task that a summary does not name has to read all of its rows once. Nothing suspends.
 class CleanupFeed final : private RowObserver {
  public:
-  /// The engine and the tasks outlive it. Requires: nobody writes rows of regions after its destruction.
-  CleanupFeed(Engine& engine, std::vector<CleanupTask*> tasks);
+  /// The arguments outlive it. Requires: nobody writes rows of regions after its destruction.
+  CleanupFeed(Engine& engine, std::vector<CleanupTask*> tasks, VersionCounts& versions);
   ~CleanupFeed() { engine_.Observe(nullptr); }
   CleanupFeed(const CleanupFeed&) = delete;
   CleanupFeed& operator=(const CleanupFeed&) = delete;
@@ -29,6 +30,7 @@ class CleanupFeed final : private RowObserver {
 
   Engine& engine_;
   std::vector<CleanupTask*> tasks_;
+  VersionCounts& versions_;
   std::vector<std::vector<WriteBatch::Change>> puts_;  ///< By task. Reused for their memory.
   bool has_summarized_ = false;
 };

@@ -11,7 +11,9 @@ namespace {
 constexpr TunableSize kPortionWeight("size.server.cleanup.rows", 1024);
 constexpr size_t kBytesPerWeight = 2048;
 constexpr uint64_t kCheckAgainMs = 30'000;
-constexpr uint64_t kCheckAgainPromptlyMs = 1000;
+/// A row with a timer is checked again after this part of the time for which it has been due, but no sooner than this.
+constexpr uint64_t kOverduePerCheck = 16;
+constexpr uint64_t kCheckTimerAgainMs = 1000;
 
 }  // namespace
 
@@ -33,13 +35,20 @@ bool CleanupPortion::is_full() const {
 }
 
 uint64_t CleanupTask::CheckAgainAtMs() const {
-  return due_.now_ms() + (due_.is_prompt() ? kCheckAgainPromptlyMs : kCheckAgainMs);
+  return due_.now_ms() + kCheckAgainMs;
 }
 
-void CleanupTask::NoteAgain(const CleanupPortion::Finding& finding, bool was_unread) {
-  if (finding.due_ms <= due_.now_ms()) {
+void CleanupTask::NoteAgain(const CleanupPortion::Finding& finding, uint64_t now_ms, bool was_unread) {
+  const bool is_due = finding.due_ms <= now_ms;
+  if (finding.since_ms && is_due) {
+    const uint64_t wait_ms =
+        std::clamp((now_ms - finding.due_ms) / kOverduePerCheck, kCheckTimerAgainMs, kCheckAgainMs);
+    due_.SetTimer(finding.span.begin, {.due_ms = now_ms + wait_ms, .since_ms = now_ms});
+  } else if (finding.since_ms) {
+    due_.SetTimer(finding.span.begin, {.due_ms = finding.due_ms, .since_ms = *finding.since_ms});
+  } else if (is_due) {
     due_.Note(finding.span, CheckAgainAtMs());
-  } else if (was_unread || due_.is_prompt()) {
+  } else if (was_unread) {
     due_.Note(finding.span, finding.due_ms);
   }
 }

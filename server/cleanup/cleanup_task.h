@@ -1,13 +1,20 @@
 #pragma once
 
+#include <optional>
 #include <span>
 #include <vector>
 
 #include "raft/region/region_snapshot.h"
 #include "runtime/base/due_ranges.h"
+#include "runtime/base/time.h"
 #include "storage/write_batch.h"
 
 namespace orrery {
+
+/// Single failures are normal while leaders change.
+inline constexpr uint32_t kCleanupFailuresPerWarning = 12;
+/// Between looks at a replica that applies an entry in portions.
+inline constexpr Duration kCleanupPortionsPause = milliseconds(1);
 
 /// What one portion of cleanup has read in one state of a region.
 struct CleanupPortion {
@@ -15,6 +22,8 @@ struct CleanupPortion {
   struct Finding {
     KeySpan span;
     uint64_t due_ms = 0;
+    /// Set for a row that needs a timer (KeyTimers::Timer). The span is then that of the row's prefix.
+    std::optional<uint64_t> since_ms = {};
   };
 
   /// Stands at the first row of `span`, and bypasses the block cache. Suspends.
@@ -40,8 +49,8 @@ class CleanupTask {
 
   /// What is due by then may go. 0: it is not known yet.
   virtual uint64_t NowMs() = 0;
-  /// Whether somebody waits for its removals (DueRanges::SetPrompt).
-  virtual bool is_awaited() const { return false; }
+  /// Whether it sets timers in due(). The answer never changes.
+  virtual bool has_timers() const { return false; }
   /// Notes in due() what these rows of its scope, which are written together, will need.
   virtual void OnPuts(std::span<const WriteBatch::Change> puts) = 0;
   /// Called in each round with the part of its scope that a replica holds.
@@ -51,9 +60,9 @@ class CleanupTask {
   /// Reads `span` until the portion is full. Returns where it has stopped: after the span's beginning, and at most at
   /// its end. Errors of the engine. Suspends.
   virtual Result<Bytes> Read(const KeySpan& span, CleanupPortion& portion) = 0;
-  /// Notes a finding whose span is about to be finished. By default what is due is checked again a while later, because
-  /// no replica can know that a removal will succeed, and the rest only if it was unread or visited early.
-  virtual void NoteAgain(const CleanupPortion::Finding& finding, bool was_unread);
+  /// Notes a finding whose visit is about to end. What is due by `now_ms` is checked again a while later, because no
+  /// replica can know that a removal will succeed. The rest has a note already, unless it was unread or needs a timer.
+  void NoteAgain(const CleanupPortion::Finding& finding, uint64_t now_ms, bool was_unread);
   /// Makes ready now what NoteAgain() has put off among `keys`.
   void CheckAgainNow(const KeySpan& keys) { due_.Anticipate(keys, CheckAgainAtMs()); }
   /// On the region's leader: removes those of `rows` that are still due. Suspends.

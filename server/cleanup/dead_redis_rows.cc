@@ -28,6 +28,8 @@ constexpr uint64_t kBorderCheckMs = 300'000;
 constexpr int kStepsPerSeek = 16;
 /// Fewer rows are not divided after a conflict. They are checked again like any others.
 constexpr size_t kDividedRowsMin = 16;
+/// Transactions for the same rows in one visit, so that a large hash does not keep the others waiting.
+constexpr int kRedisSweepStepsMax = 32;
 
 /// Of a row key, with or without a version. Empty if it is malformed.
 Bytes PlaceOfRow(ByteView row_key) {
@@ -35,7 +37,20 @@ Bytes PlaceOfRow(ByteView row_key) {
   return parts.ok() ? std::move(parts->user_key) : Bytes();
 }
 
-bool IsRecordPlace(const Bytes& place) {
+/// The same for a key that a store has encoded, as a view into `buffer`, whose memory is used again.
+ByteView PeekPlace(ByteView row_key, Bytes& buffer) {
+  constexpr size_t kGroupBytes = 8;  // As in AppendMemcomparable.
+  constexpr size_t kKeyspaceEnd = 4;
+  buffer.clear();
+  for (; row_key.size() > kGroupBytes; row_key.remove_prefix(kGroupBytes + 1)) {
+    const size_t padding = std::min<size_t>(UINT8_MAX - static_cast<uint8_t>(row_key[kGroupBytes]), kGroupBytes);
+    buffer.append(row_key.substr(0, kGroupBytes - padding));
+    if (padding > 0) return ByteView(buffer).substr(std::min(buffer.size(), kKeyspaceEnd));
+  }
+  return {};
+}
+
+bool IsRecordPlace(ByteView place) {
   return RedisRecordPlace(place) == place;
 }
 
@@ -80,13 +95,9 @@ DeadRedisRows::DeadRedisRows(Runtime& runtime, const KnownTime& time, std::uniqu
 /// again.
 uint64_t DeadRedisRows::NowMs() {
   const Instant now = runtime_.clock.Now();
-  if (!due().is_prompt() || time_.at() > now - kTimeEstimateMargin) return time_.ms();
+  if (time_.ms() == 0 || time_.at() > now - kTimeEstimateMargin) return time_.ms();
   const Duration passed = std::min(now - kTimeEstimateMargin - time_.at(), kTimeEstimateMax);
   return time_.ms() + static_cast<uint64_t>(passed / milliseconds(1));
-}
-
-bool DeadRedisRows::is_awaited() const {
-  return events_.known() && events_.known()->Announces(kRedisExpiryEvent);
 }
 
 Deadline DeadRedisRows::Soon() const {
@@ -98,7 +109,7 @@ void DeadRedisRows::OnPuts(std::span<const WriteBatch::Change> puts) {
   RedisRowJudge committed;
   RedisRowJudge prewritten;
   VisitOldestVersionsFirst(puts, [&](const WriteBatch::Change& put) {
-    const Bytes place = PlaceOfRow(put.key);
+    const ByteView place = PeekPlace(put.key, key_buffer_);
     if (place.empty()) return;
     if (put.family == ColumnFamily::kData) {
       // A long value, which its commit will not repeat.
@@ -110,7 +121,7 @@ void DeadRedisRows::OnPuts(std::span<const WriteBatch::Change> puts) {
     if (!commit->value && IsRecordPlace(place)) {
       writes_.OnReplaced(place);
     } else if (commit->kind == txn::CommitKind::kPut) {
-      writes_.OnPut(committed, place, commit->value.value_or(Bytes()));
+      writes_.OnPut(committed, place, commit->value ? ByteView(*commit->value) : ByteView());
     }
   });
 }
@@ -151,10 +162,13 @@ Result<Bytes> DeadRedisRows::Judge(RedisRowJudge& judge, const Bytes& place, Byt
   ORRERY_ASSIGN_OR_RETURN(const Verdict verdict, judge.Judge(place, value, read));
   writes_.OnRead(place, verdict);
   if (verdict.role == Verdict::Role::kForeign) counts_.CountForeign(runtime_, place);
-  if (verdict.role == Verdict::Role::kMember && verdict.dead_at_ms > due().now_ms()) return TxnRow(verdict.end);
+  if (verdict.role == Verdict::Role::kMember && verdict.is_of_collection) return TxnRow(verdict.end);
   if (verdict.dead_at_ms != DueRanges::kNever) {
     if (!events_.known()) events_.Refresh();
-    portion.findings.push_back({.span = writes_.SpanOf(place, verdict.end), .due_ms = verdict.dead_at_ms});
+    const bool is_record = verdict.role == Verdict::Role::kRecord;
+    portion.findings.push_back({.span = is_record ? SpanOfPrefix(TxnRow(place)) : writes_.SpanOf(place, verdict.end),
+                                .due_ms = verdict.dead_at_ms,
+                                .since_ms = is_record ? std::optional(verdict.changed_ms) : std::nullopt});
   }
   return TxnRow(place + '\0');
 }
@@ -199,11 +213,21 @@ Status DeadRedisRows::NoteLockedRecords(const KeySpan& span, const CleanupPortio
   return row->status();
 }
 
-Status DeadRedisRows::Remove(const RegionSnapshot& /*state*/, std::vector<Bytes> rows) {
-  for (Bytes& row : rows) row = PlaceOfRow(row);
-  // Another client may have written longer keys than ours can.
-  std::erase_if(rows, [](const Bytes& place) { return place.size() > kKeyBytesMax; });
-  Status erased = rows.empty() ? Status::Ok() : Erase(rows);
+/// A lock can hold a transaction up for seconds, so the rows that have one go last, in a transaction of their own.
+Status DeadRedisRows::Remove(const RegionSnapshot& state, std::vector<Bytes> rows) {
+  std::vector<Bytes> unlocked;
+  std::vector<Bytes> locked;
+  for (const Bytes& row : rows) {
+    Bytes place = PlaceOfRow(row);
+    if (place.size() > kKeyBytesMax) continue;  // Another client may have written longer keys than ours can.
+    std::optional<Bytes> lock;
+    if (IsRecordPlace(place)) {
+      ORRERY_ASSIGN_OR_RETURN(lock, state.Get(ColumnFamily::kLock, row));
+    }
+    (lock ? locked : unlocked).push_back(std::move(place));
+  }
+  Status erased = unlocked.empty() ? Status::Ok() : Erase(unlocked);
+  if (erased.ok() && !locked.empty()) erased = Erase(locked);
   if (!erased.ok()) ++counts_.failures;
   return erased;
 }

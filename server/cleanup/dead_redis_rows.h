@@ -14,14 +14,15 @@ class KnownTime;
 struct Runtime;
 
 /// Expired Redis keys, and members without a collection. They are found in the replica's newest versions, whatever is
-/// locked, and removed by a transaction that judges them again.
+/// locked, and removed by a transaction that judges them again. A record that expires has a timer. The members of a
+/// collection are noted once its record has gone.
 class DeadRedisRows final : public CleanupTask {
  public:
   /// The references outlive it.
   DeadRedisRows(Runtime& runtime, const KnownTime& time, std::unique_ptr<RedisStorage> storage);
 
   uint64_t NowMs() override;
-  bool is_awaited() const override;
+  bool has_timers() const override { return true; }
   void OnPuts(std::span<const WriteBatch::Change> puts) override;
   void OnReplica(const KeySpan& keys) override;
   Bytes EndOfBorder(const KeySpan& keys) const override;
@@ -46,6 +47,7 @@ class DeadRedisRows final : public CleanupTask {
   RedisEventSetting events_;
   RedisWriteWatch writes_;
   RedisSweepCounts counts_;
+  Bytes key_buffer_;  ///< Of OnPuts.
 };
 
 }  // namespace orrery

@@ -1,22 +1,26 @@
 #include "server/cleanup/store_cleanup.h"
 
 #include "runtime/base/metrics.h"
+#include "runtime/clock.h"
+#include "runtime/runtime.h"
 #include "server/node/store_data.h"
 #include "server/redis/cluster/cluster_storage.h"
+#include "server/store/txn/version_sweeper.h"
 #include "storage/store_directory.h"
 
 namespace orrery {
 
 StoreCleanup::StoreCleanup(StoreData& data, RpcClient& rpc, PdClient* pd)
-    : raw_(data.runtime(), data.raw(), data.time()), versions_(data.config().placement.versions_kept) {
-  Runtime& runtime = data.runtime();
+    : runtime_(data.runtime()),
+      raw_(data.runtime(), data.raw(), data.time()),
+      versions_(data.config().placement.versions_kept) {
   std::vector<CleanupTask*> tasks = {&raw_};
   if (const std::optional<DriverHint>& hint = data.driver_hint(); hint && pd != nullptr) {
-    tasks.push_back(&versions_);
-    tasks.push_back(&redis_.emplace(runtime, data.time(), NewClusterRedisStorage(runtime, rpc, *pd, hint->members)));
+    tasks.push_back(&redis_.emplace(runtime_, data.time(), NewClusterRedisStorage(runtime_, rpc, *pd, hint->members)));
   }
-  feed_.emplace(data.directory().engine(), tasks);
-  for (CleanupTask* const task : tasks) cleaners_.emplace_back(runtime, data.store(), *task);
+  versions_.Align(CountedKeysOf(data.store()), false);
+  feed_.emplace(data.directory().engine(), tasks, versions_);
+  for (CleanupTask* const task : tasks) cleaners_.emplace_back(runtime_, data.store(), *task);
 }
 
 void StoreCleanup::WriteMetrics(MetricsText& text) const {
@@ -24,8 +28,12 @@ void StoreCleanup::WriteMetrics(MetricsText& text) const {
   for (const Cleaner& cleaner : cleaners_) {
     text.AddSeconds(static_cast<uint64_t>(cleaner.backlog() / microseconds(1)), {{"task", cleaner.name()}});
   }
+  const Instant now = runtime_.clock.Now();
+  const Duration behind = now - versions_.behind_since.value_or(now);
+  if (redis_) text.AddSeconds(static_cast<uint64_t>(behind / microseconds(1)), {{"task", "versions"}});
   text.Counter("orrery_cleanup_read_rows_total", "Rows that were read in search of what to remove.");
   for (const Cleaner& cleaner : cleaners_) text.Add(cleaner.read_rows(), {{"task", cleaner.name()}});
+  if (redis_) text.Add(versions_.read_rows, {{"task", "versions"}});
   if (redis_) redis_->counts().WriteMetrics(text);
 }
 

@@ -7,7 +7,7 @@
 #include "server/cleanup/cleanup_feed.h"
 #include "server/cleanup/dead_redis_rows.h"
 #include "server/cleanup/expired_raw_rows.h"
-#include "server/cleanup/old_versions.h"
+#include "server/store/txn/version_counts.h"
 
 namespace orrery {
 
@@ -24,14 +24,15 @@ class StoreCleanup {
   StoreCleanup(StoreData& data, RpcClient& rpc, PdClient* pd);
 
   void WriteMetrics(MetricsText& text) const;
-  GarbageIndex& garbage() { return versions_; }
+  VersionCounts& versions() { return versions_; }
   /// Null without a placement driver.
   const RedisSweepCounts* redis_counts() const { return redis_ ? &redis_->counts() : nullptr; }
   RedisEventSetting* redis_events() { return redis_ ? &redis_->events() : nullptr; }
 
  private:
+  Runtime& runtime_;
   ExpiredRawRows raw_;
-  OldVersions versions_;
+  VersionCounts versions_;
   std::optional<DeadRedisRows> redis_;
   std::optional<CleanupFeed> feed_;
   std::deque<Cleaner> cleaners_;

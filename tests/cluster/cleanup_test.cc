@@ -1,28 +1,52 @@
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 
+#include <map>
+#include <set>
+
 #include "api/protocol/resp/redis_visit.h"
 #include "faults/cluster/client_host.h"
+#include "runtime/base/tunable_size.h"
+#include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "server/node/store_data.h"
 #include "server/node_layers.h"
 #include "server/redis/cluster/door_name.h"
 #include "server/redis/data/layout.h"
+#include "server/store/txn/version_counts.h"
 #include "storage/store_directory.h"
 #include "tests/cluster/cluster_fixture.h"
+#include "txn/mvcc/records.h"
 
 namespace orrery {
 namespace {
 
 constexpr uint64_t kLiveKeys = 1500;
 
+std::string ReadRowsOf(const std::string& task) {
+  return fmt::format(R"(orrery_cleanup_read_rows_total{{task="{}"}})", task);
+}
+
+/// Makes some tunable sizes small, so that a few keys behave like many.
+class SomeSizes final : public SizeOverride {
+ public:
+  explicit SomeSizes(std::map<std::string, size_t> sizes) : sizes_(std::move(sizes)) {}
+  size_t SizeAt(const char* site) override {
+    const auto found = sizes_.find(site);
+    return found == sizes_.end() ? 0 : found->second;
+  }
+
+ private:
+  std::map<std::string, size_t> sizes_;
+};
+
 /// Three stores, of which only the first serves Redis.
 struct CleanupScene {
-  explicit CleanupScene(uint64_t cache_bytes = 8 << 20)
+  explicit CleanupScene(uint64_t cache_bytes = 8 << 20, Duration retention = seconds(5))
       : cluster({.clients = 1,
                  .placement = true,
                  .status_pages = true,
-                 .versions_kept = seconds(5),
+                 .versions_kept = retention,
                  .configure = [cache_bytes](StoreConfig& config) {
                    if (config.store == StoreId(1)) config.doors[kRedisDoor] = "node1:6379";
                    config.redis_password.clear();
@@ -46,6 +70,40 @@ struct CleanupScene {
     Do([&](faults::ClientHost& host, Deadline deadline) {
       return RedisVisit::Open(host.runtime(), "node1:6379", deadline)->Ask({"EVAL", script, "0"}, deadline).status();
     });
+  }
+  /// Runs the statements as Redis() does, with `due(ms)` for the name of a key that expires so long afterwards. Returns
+  /// how late the latest announcement of `count` such keys was, to a client that has sent `listens`.
+  Duration Lateness(const RedisCommands& listens, uint64_t count, const std::string& statements) {
+    const std::string script = fmt::format(
+        "local r = redis.call for i = 1, {} do "
+        "local function due(ms) return 'k' .. i .. ':due:' .. ms end {} end",
+        count, statements);
+    Duration latest{};
+    const auto listen = [&](faults::ClientHost& host) {
+      const Deadline deadline = host.DeadlineIn(minutes(4));
+      RedisVisit listener = RedisVisit::Open(host.runtime(), "node1:6379", deadline).value();
+      for (const RedisWords& words : listens) REQUIRE(listener.Ask(words, deadline).ok());
+      host.runtime().scheduler.SleepFor(seconds(1));
+      const Instant began = host.runtime().clock.Now();
+      REQUIRE(RedisVisit::Open(host.runtime(), "node1:6379", deadline)->Ask({"EVAL", script, "0"}, deadline).ok());
+      for (std::set<Bytes> announced; announced.size() < count;) {
+        const Result<RedisAnswer> message = listener.TakeAnswer(deadline);
+        REQUIRE(message.ok());
+        const RedisAnswer& named = message->parts.back();
+        for (const RedisAnswer& key : named.parts.empty() ? std::vector{named} : named.parts) {
+          if (key.text.find(":due:") == Bytes::npos) continue;
+          const Instant due = began + milliseconds(std::stoll(key.text.substr(key.text.rfind(':') + 1)));
+          if (host.runtime().clock.Now() < due) continue;  // The invalidation of its write.
+          if (announced.insert(key.text).second) latest = std::max(latest, host.runtime().clock.Now() - due);
+        }
+      }
+    };
+    REQUIRE(cluster.RunOnClients({listen}, minutes(5)));
+    return latest;
+  }
+  Duration LatenessOfEvents(uint64_t count, const std::string& statements) {
+    return Lateness({{"CONFIG", "SET", "notify-keyspace-events", "Ex"}, {"SUBSCRIBE", "__keyevent@0__:expired"}}, count,
+                    statements);
   }
   void PutRaw(uint64_t count, const std::string& suffix, uint64_t ttl_s) {
     std::vector<KeyValue> pairs(count);
@@ -98,6 +156,19 @@ struct CleanupScene {
     });
     return rows;
   }
+  bool NewestVersionIsDelete(const Bytes& key) {
+    std::optional<txn::CommitKind> kind;
+    cluster.world().RunInNode(NodeId(2), [&](Runtime&) {
+      Engine& engine = LayersOf(*cluster.world().NodeOf(NodeId(2)))->data.directory().engine();
+      const KeySpan span = SpanOfPrefix(TxnRow(RedisPlace(0, key)));
+      const auto take_first = [&](ByteView, ByteView value) {
+        kind = txn::DecodeCommit(value)->kind;
+        return false;
+      };
+      REQUIRE(engine.ScanNow({ColumnFamily::kWrite, span.begin, span.end}, take_first).ok());
+    });
+    return kind == txn::CommitKind::kDelete;
+  }
 
   Cluster cluster;
 };
@@ -117,8 +188,9 @@ TEST_CASE("Cleanup: neither a new leader nor a restarted store reads live rows, 
   CHECK(scene.Rows(ColumnFamily::kData) == kLiveKeys);
   CHECK(scene.Rows(ColumnFamily::kWrite) == versions);
   CHECK(scene.Metric("orrery_redis_sweep_removed_rows_total") == 10);
-  for (const char* task : {"raw", "redis", "versions"}) {
-    CHECK(scene.Metric(fmt::format(R"(orrery_cleanup_read_rows_total{{task="{}"}})", task)) <= 40);
+  for (const std::string task : {"raw", "redis", "versions"}) {
+    // So small a region is searched for old versions whenever some fall due: after the writes, and after the removals.
+    CHECK(scene.Metric(ReadRowsOf(task)) <= (task == "versions" ? 2 * (kLiveKeys + 100) : 40));
     CHECK(scene.Metric(fmt::format(R"(orrery_cleanup_backlog_seconds{{task="{}"}})", task)) == 0);
   }
 }
@@ -222,6 +294,135 @@ TEST_CASE("Cleanup: all that dies leaves the disk, whatever happens to the store
     CHECK(scene.Rows(ColumnFamily::kData) == 0);
     CHECK(scene.Rows(ColumnFamily::kWrite) == versions + 3);
   }
+}
+
+TEST_CASE("Timers: a key expires on time while a large collection is being removed, also after a restart") {
+  constexpr uint64_t kMembers = 6000;
+  const std::string removed = "orrery_redis_sweep_removed_rows_total";
+  CleanupScene scene(8 << 20, minutes(10));
+  REQUIRE(scene.cluster.Finalize().ok());
+  scene.Redis(kMembers, "r('sadd', 'audience', i)");
+  const SomeSizes sizes({{"size.server.cleanup.rows", 1}});
+  CHECK(scene.LatenessOfEvents(1, "r('unlink', 'audience') r('set', due(3000), 1, 'px', 3000)") < seconds(2));
+  CHECK(scene.Metric(removed) > 10);
+
+  // The stores forget the key's timer, and have to pass the members to find it.
+  scene.Redis(1, "r('set', 'order', 1, 'px', 2000)");
+  for (const uint64_t store : {1, 2, 3}) scene.cluster.Crash(StoreId(store));
+  for (const uint64_t store : {1, 2, 3}) scene.cluster.Boot(StoreId(store));
+  for (int i = 0; i < 100 && scene.cluster.Page(StoreId(1), "/metrics").find(removed) == std::string::npos; ++i) {
+    scene.Wait(milliseconds(100));
+  }
+  for (int i = 0; i < 300 && scene.Metric(removed) < 500; ++i) scene.Wait(milliseconds(100));
+  CHECK(scene.Metric(removed) >= 500);
+  CHECK(scene.Metric(removed) < kMembers / 2);
+  CHECK(scene.NewestVersionIsDelete("order"));
+}
+
+TEST_CASE("Timers: keys that expire together among many live ones cost three rows each") {
+  constexpr uint64_t kExpiring = 300;
+  CleanupScene scene;
+  REQUIRE(scene.cluster.Finalize().ok());
+  const SomeSizes sizes({{"size.key_timers.bytes", 100'000}, {"size.due_ranges.bytes", 20'000}});
+  scene.Redis(10 * kExpiring, "r('set', 'k' .. i, 1, 'ex', 3600 + i)");
+  scene.Wait(seconds(10));
+  const double before = scene.Metric(ReadRowsOf("redis"));
+  CHECK(scene.LatenessOfEvents(kExpiring, "r('set', due(20000), 1, 'px', 20000)") < seconds(2));
+  scene.Wait(seconds(5));
+  CHECK(scene.Metric(ReadRowsOf("redis")) - before <= 3 * kExpiring);
+}
+
+TEST_CASE("Timers: five times as many keys as there is room for expire on time") {
+  CleanupScene scene;
+  REQUIRE(scene.cluster.Finalize().ok());
+  const SomeSizes sizes({{"size.key_timers.bytes", 20'000}, {"size.due_ranges.bytes", 5'000}});
+  CHECK(scene.LatenessOfEvents(450, "local ms = 70000 + i * 7919 % 450 * 150 r('set', due(ms), 1, 'px', ms)") <
+        seconds(2));
+  CHECK(scene.Metric(ReadRowsOf("redis")) <= 32 * 450);
+}
+
+TEST_CASE("Timers: a broadcasting client hears of expired keys and fields, although events are off") {
+  CleanupScene scene;
+  REQUIRE(scene.cluster.Finalize().ok());
+  CHECK(scene.Lateness({{"HELLO", "3"}, {"CLIENT", "TRACKING", "ON", "BCAST"}}, 12, R"(
+      local ms = 66000 + i * 700
+      if i % 2 == 0 then r('set', due(ms), 1, 'px', ms)
+      else r('hset', due(ms), 'a', 1, 'b', 2) r('hpexpire', due(ms), ms, 'fields', 1, 'a') end)") < seconds(2));
+}
+
+TEST_CASE("Old versions: a few cost a few rows each and wait, and a tenth of the rows go at once") {
+  constexpr uint64_t kRows = 20'000;
+  constexpr uint64_t kFew = kRows / 1000;
+  CleanupScene scene(8 << 20, seconds(30));
+  const auto read_rows = [&scene] {
+    return scene.MetricOf(1, ReadRowsOf("versions")) + scene.MetricOf(2, ReadRowsOf("versions")) +
+           scene.MetricOf(3, ReadRowsOf("versions"));
+  };
+  for (uint64_t part = 0; part < 10; ++part) scene.Redis(kRows / 10, fmt::format("r('set', i .. ':{}', 1)", part));
+  scene.Wait(seconds(80));
+  const uint64_t versions = scene.Rows(ColumnFamily::kWrite);
+  const double before = read_rows();
+  scene.Redis(kFew, "r('set', i * 100 .. ':0', 2)");
+  scene.Wait(seconds(80));
+  CHECK(read_rows() - before > 0);
+  CHECK(read_rows() - before <= 50 * kFew);
+  CHECK(scene.Rows(ColumnFamily::kWrite) > versions);
+  scene.Wait(seconds(130));  // A retention for each 4,096 rows.
+  CHECK(scene.Rows(ColumnFamily::kWrite) == versions);
+
+  const double before_many = read_rows();
+  scene.Redis(kRows / 10, "r('set', i .. ':5', 2)");
+  scene.Wait(seconds(80));
+  CHECK(scene.Rows(ColumnFamily::kWrite) == versions);
+  CHECK(read_rows() - before_many <= 50 * kRows / 10);
+}
+
+TEST_CASE("Old versions: a search waits for a day at most, also across a split") {
+  const Duration retention = minutes(10);
+  const Instant now;
+  RangeVersions versions;
+  versions.Forget();
+  versions.OnRemovable(MakeTimestamp(1, 0), now);
+  versions.OnSearched("", 100'000'000);
+  CHECK(versions.is_clean());
+  for (uint64_t minute = 1; minute <= 1000; ++minute) versions.Count(MakeTimestamp(minute * 60'000, 0), 1, retention);
+  CHECK(versions.young() == 1000);
+  CHECK(versions.Allowance(now, retention) == 0);
+  versions.OnRemovable(MakeTimestamp(1000 * 60'000, 0), now);
+  CHECK(versions.Allowance(now + hours(23), retention) == 10'000);
+  versions.OnSearched("k", 10'000);
+  CHECK(versions.Allowance(now + hours(23), retention) == 0);
+  CHECK(versions.Allowance(now + hours(24), retention) > 100'000'000);
+
+  RangeVersions half;
+  half.Inherit(versions, retention);
+  half.OnRemovable(MakeTimestamp(1000 * 60'000, 0), now + hours(24));
+  CHECK(half.position().empty());
+  CHECK(half.Allowance(now + hours(24), retention) > 100'000'000);
+}
+
+TEST_CASE("Old versions: from cluster version 4 on, a safe point costs an idle region no entry") {
+  CleanupScene scene;
+  scene.Redis(9, "r('set', 'k' .. i, 1) r('set', 'k' .. i, 2)");
+  for (const char* key : {"k3", "k6"}) scene.SplitAt(TxnRow(RedisPlace(0, key)));
+  const auto entries_in = [&scene](Duration span) {
+    const auto count = [&scene] {
+      size_t entries = 0;
+      for (const RegionOverview& each : scene.cluster.Overview().regions) {
+        if (each.region.id != kPdRegion) entries += scene.cluster.watch().Entries(each.region.id);
+      }
+      return entries;
+    };
+    const size_t before = count();
+    scene.Wait(span);
+    return count() - before;
+  };
+  CHECK(entries_in(seconds(20)) >= 9);
+  REQUIRE(scene.cluster.Finalize().ok());
+  scene.Wait(seconds(30));
+  CHECK(entries_in(seconds(30)) == 0);
+  CHECK(scene.Metric("orrery_gc_safe_point_age_seconds") < 15);
+  CHECK(scene.Metric("orrery_gc_backlog_seconds") < 10);
 }
 
 }  // namespace

@@ -84,7 +84,7 @@ Result<RedisRowJudge::Verdict> RedisRowJudge::Judge(ByteView row, ByteView value
     if (is_record) {
       return Verdict{.role = Role::kRecord,
                      .dead_at_ms = record_->changes_ms(),
-                     .end = BehindRedisKey(place_),
+                     .changed_ms = PhysicalMs(Timestamp(record_->changed)),
                      .is_of_collection = is_collection,
                      .is_new = !is_collection || record_->incarnation == record_->changed};
     }
@@ -110,21 +110,20 @@ void RedisWriteWatch::OnPut(RedisRowJudge& judge, ByteView row, ByteView value) 
   if (verdict.role == Role::kMember && verdict.is_of_collection) return;
   OnRead(row, verdict);
   // A foreign row is visited once, to be counted.
-  const uint64_t due_ms = verdict.role == Role::kForeign ? 0 : verdict.dead_at_ms;
-  if (due_ms != DueRanges::kNever) due_.Note(SpanOf(row, verdict.end), due_ms);
+  if (verdict.role != Role::kRecord) return due_.Note(SpanOf(row, verdict.end), 0);
+  if (verdict.dead_at_ms != DueRanges::kNever) due_.SetTimer(key_of_(row), {verdict.dead_at_ms, verdict.changed_ms});
 }
 
 void RedisWriteWatch::OnReplaced(ByteView place) {
-  const KeySpan key = SpanOfKey(place);
-  if (collections_.FirstNoted(key) || due_.IsUnread(key)) due_.Note(key, 0);
+  const bool is_unread = due_.has_unread() && due_.IsUnread(SpanOfKey(place));
+  if (is_unread || collections_.IsNoted(key_of_(place))) due_.Note(SpanOfKey(place), 0);
 }
 
 void RedisWriteWatch::OnRead(ByteView row, const RedisRowJudge::Verdict& verdict) {
   // The members of an invalid record become orphans when it is removed.
   if (!verdict.is_of_collection && verdict.role != Role::kForeign) return;
-  if (const std::optional<ByteView> place = RedisRecordPlace(row)) {
-    collections_.NoteAt(SpanOfKey(*place), DueRanges::kNever);
-  }
+  const std::optional<ByteView> place = verdict.role == Role::kRecord ? row : RedisRecordPlace(row);
+  if (place && !collections_.IsNoted(key_of_(*place))) collections_.NoteAt(SpanOfKey(*place), DueRanges::kNever);
 }
 
 Result<RedisErased> EraseDeadRedisRows(RedisTransaction& transaction, std::span<const Bytes> rows,

@@ -30,8 +30,8 @@ class RedisRowJudge {
     enum class Role : uint8_t { kForeign, kRecord, kMember };
     Role role = Role::kForeign;  ///< Foreign: it, or its record, does not follow the layout. It never dies.
     uint64_t dead_at_ms = DueRanges::kNever;  ///< For the record of a hash, also when a field does.
-    /// The rows from it up to here die with it.
-    Bytes end = {};
+    uint64_t changed_ms = 0;                  ///< Of a record.
+    Bytes end = {};                           ///< Unless it is a record: the rows from it up to here share its fate.
     bool is_of_collection = false;
     bool is_new = false;  ///< A record that may have replaced a collection.
   };

@@ -16,8 +16,6 @@ struct RedisErased {
   size_t keys = 0;        ///< The records among them.
   bool has_more = false;  ///< A hash has further expired fields, so the same rows are worth another transaction.
 };
-/// For the same rows in one visit, so that a large hash does not keep the others waiting.
-inline constexpr int kRedisSweepStepsMax = 32;
 
 /// What the removal of dead Redis rows has done in this process. Nothing suspends.
 struct RedisSweepCounts {

@@ -17,8 +17,7 @@ namespace orrery {
 namespace {
 
 constexpr TunableSize kPortionRows("size.redis.swept_rows", 512);
-constexpr TunableDuration kBetweenPasses("timeout.redis.sweep_interval", seconds(1), milliseconds(20));
-constexpr Duration kBetweenPromptPasses = milliseconds(250);
+constexpr TunableDuration kBetweenPasses("timeout.redis.sweep_interval", milliseconds(250), milliseconds(20));
 /// After a portion of which less than this part was dead.
 constexpr Duration kAfterPoorPortion = milliseconds(10);
 constexpr size_t kPoorPart = 8;
@@ -52,12 +51,12 @@ void RedisSweeper::OnCommit(const std::vector<KeyValue>& changes) {
 void RedisSweeper::Run() {
   Runtime& runtime = service_.runtime();
   const KeySpan all = RedisDataSpan();
-  int steps = 0;
+  std::vector<Bytes> timers;
   for (Bytes from = all.begin;;) {
-    due_.SetPrompt(service_.shared().events->known().value_or(RedisEventFlags()).Announces(kRedisExpiryEvent));
+    if (timers.empty()) timers = due_.FireTimers(seen_ms_, kPortionRows.Get());
     Portion portion;
     const Status swept = service_.Atomically({}, [&](RedisTransaction& transaction) -> Status {
-      ORRERY_ASSIGN_OR_RETURN(portion, Sweep(transaction, from));
+      ORRERY_ASSIGN_OR_RETURN(portion, Sweep(transaction, timers, from));
       return Status::Ok();
     });
     if (!swept.ok()) {
@@ -67,46 +66,46 @@ void RedisSweeper::Run() {
       continue;
     }
     counts_.Add(portion.removed);
-    if (portion.removed.has_more && ++steps < kRedisSweepStepsMax) continue;
-    steps = 0;
-    due_.Finish(portion.visited);
-    from = portion.visited.end;
-    if (from == all.end) {
-      from = all.begin;
-      runtime.scheduler.SleepFor(due_.is_prompt() ? kBetweenPromptPasses : kBetweenPasses.Get());
+    for (const Bytes& place : std::exchange(timers, {})) due_.EndTimer(place);
+    if (!portion.visited.empty()) due_.Finish(portion.visited);
+    from = portion.visited.end == all.end ? all.begin : portion.visited.end;
+    if (portion.removed.has_more) continue;  // The hash has a timer again.
+    if (portion.visited.end == all.end) {
+      runtime.scheduler.SleepFor(kBetweenPasses.Get());
     } else if (portion.removed.rows * kPoorPart < portion.rows) {
       runtime.scheduler.SleepFor(kAfterPoorPortion);
     }
   }
 }
 
-Result<RedisSweeper::Portion> RedisSweeper::Sweep(RedisTransaction& transaction, const Bytes& from) {
+Result<RedisSweeper::Portion> RedisSweeper::Sweep(RedisTransaction& transaction, const std::vector<Bytes>& timers,
+                                                  const Bytes& from) {
   // A slot becomes ready before the snapshot is taken, which therefore has all that was noted in it.
   due_.Advance(seen_ms_);
   ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, transaction.NowMs());
   if (std::exchange(seen_ms_, now_ms) == 0)
     return Status(StatusCode::kConflict, "the sweeper has just learned the time");
   Portion portion{.visited = {.begin = from, .end = from}};
+  for (const Bytes& place : timers) ORRERY_RETURN_IF_ERROR(Visit(transaction, {place, place + '\0'}, portion).status());
   const Bytes end = RedisDataSpan().end;
   while (portion.visited.end < end && !kPortionRows.ReachedBy(portion.rows)) {
     const std::optional<KeySpan> span = due_.ready().FirstIn({.begin = portion.visited.end, .end = end});
-    portion.visited.end = end;
-    if (span) ORRERY_RETURN_IF_ERROR(Visit(transaction, *span, portion));
+    ORRERY_ASSIGN_OR_RETURN(portion.visited.end, span ? Visit(transaction, *span, portion) : end);
   }
   if (portion.dead.empty()) return portion;
+  const std::vector<Bytes> dead(portion.dead.begin(), portion.dead.end());
   const RedisEventFlags flags = service_.shared().events->ForWriter();
-  ORRERY_ASSIGN_OR_RETURN(portion.removed, EraseDeadRedisRows(transaction, portion.dead, flags));
+  ORRERY_ASSIGN_OR_RETURN(portion.removed, EraseDeadRedisRows(transaction, dead, flags));
   return portion;
 }
 
-Status RedisSweeper::Visit(RedisTransaction& transaction, const KeySpan& span, Portion& portion) {
+Result<Bytes> RedisSweeper::Visit(RedisTransaction& transaction, const KeySpan& span, Portion& portion) {
   using Verdict = RedisRowJudge::Verdict;
   const RedisRange range{
       .begin = span.begin, .end = span.end, .limit = kPortionRows.Cap(UINT32_MAX), .bytes_enough = kScanBytesMax};
   ORRERY_ASSIGN_OR_RETURN(const RedisTransaction::Heads heads, transaction.ScanHeads(range));
   portion.rows += std::max<size_t>(1, heads.rows.size());
   const auto read = [&transaction](const Bytes& place) { return transaction.GetRow(place); };
-  const bool is_unread = due_.IsUnread(span);
   RedisRowJudge judge;
   Bytes next;
   for (const auto& [row, value] : heads.rows) {
@@ -117,19 +116,15 @@ Status RedisSweeper::Visit(RedisTransaction& transaction, const KeySpan& span, P
     writes_.OnRead(row, verdict);
     if (verdict.role == Verdict::Role::kForeign) {
       counts_.CountForeign(service_.runtime(), row);
-    } else if (verdict.dead_at_ms <= seen_ms_ && verdict.is_of_collection && HasWriter(service_, row)) {
-      // Each removal of expired fields would make a long transaction on their hash begin anew.
-      due_.Note({.begin = row, .end = verdict.end}, seen_ms_);
-    } else if (verdict.dead_at_ms <= seen_ms_) {
-      portion.dead.push_back(row);
-    } else if (verdict.role == Verdict::Role::kMember) {
+    } else if (verdict.role == Verdict::Role::kMember && verdict.is_of_collection) {
       next = verdict.end;
-    } else if ((is_unread || due_.is_prompt()) && verdict.dead_at_ms != DueRanges::kNever) {
-      due_.Note({.begin = row, .end = verdict.end}, verdict.dead_at_ms);
+    } else if (verdict.dead_at_ms <= seen_ms_ && !(verdict.is_of_collection && HasWriter(service_, row))) {
+      portion.dead.insert(row);  // With a writer, each removal of expired fields would make its transaction begin anew.
+    } else if (verdict.dead_at_ms != DueRanges::kNever) {
+      due_.SetTimer(row, {std::max(verdict.dead_at_ms, seen_ms_ + 1), verdict.changed_ms});
     }
   }
-  portion.visited.end = heads.ended ? span.end : std::min(next, span.end);
-  return Status::Ok();
+  return heads.ended ? span.end : std::min(next, span.end);
 }
 
 }  // namespace orrery

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <set>
 #include <vector>
 
 #include "runtime/fiber/task.h"
@@ -28,14 +29,14 @@ class RedisSweeper {
   struct Portion {
     KeySpan visited;
     size_t rows = 0;
-    std::vector<Bytes> dead = {};
+    std::set<Bytes> dead = {};
     RedisErased removed = {};
   };
 
   void Run();
-  Result<Portion> Sweep(RedisTransaction& transaction, const Bytes& from);
-  /// Reads some of `span`, and moves the end of `portion` behind that.
-  Status Visit(RedisTransaction& transaction, const KeySpan& span, Portion& portion);
+  Result<Portion> Sweep(RedisTransaction& transaction, const std::vector<Bytes>& timers, const Bytes& from);
+  /// Reads some of `span`, and returns where it has stopped.
+  Result<Bytes> Visit(RedisTransaction& transaction, const KeySpan& span, Portion& portion);
 
   RedisService& service_;
   uint64_t seen_ms_ = 0;  ///< The start of its latest transaction.

@@ -252,7 +252,8 @@ class FeedService::Pull {
     const feedpb::Question& question = asked.question;
     const auto& machine = parts_.store.Find(RegionId(question.region()))->machine_as<DataMachine>();
     const Timestamp oldest = request_.snapshot() ? area.from.Next() : area.from;
-    if (oldest < machine.garbage().safe) return CursorTooOld(oldest, machine.garbage().safe);
+    const Timestamp safe = std::max(machine.garbage().safe, parts_.leaders.safe_point());
+    if (oldest < safe) return CursorTooOld(oldest, safe);
     // No commit within the interval can follow the snapshot without a lock that the snapshot shows.
     txn::LockTable& in_memory = parts_.leaders.lock_table();
     ORRERY_ASSERT(area.to <= in_memory.largest_read());

@@ -61,7 +61,8 @@ Status UnresolvedLock(StatusCode code, const kvrpcpb::LockInfo& lock, Keyspace k
 GarbageCollector::GarbageCollector(const Parts& parts)
     : parts_(parts),
       behind_(parts.runtime.domain, "garbage: resolvers", kResolversMax),
-      regions_(parts.runtime, parts.rpc, OptionsOf(parts.stores)) {}
+      regions_(parts.runtime, parts.rpc, OptionsOf(parts.stores)),
+      sweeper_(parts.store, parts.leaders, parts.counts, [this] { return Soon(); }) {}
 
 void GarbageCollector::Start() {
   loop_ = parts_.runtime.domain.Spawn("garbage collector", [this] { Run(); });
@@ -79,19 +80,23 @@ void GarbageCollector::Run() {
     (void)between_rounds.WaitUntil(Deadline::After(parts_.runtime.clock.Now(), pause.Get()));
     const Result<Bytes> answer = parts_.pd.Ask(TxnDriverMethod::kGarbage, Encode(Report()), Soon());
     const Result<GarbageOrders> orders = answer.ok() ? DecodeGarbageOrders(*answer) : answer.status();
-    if (!orders.ok() || orders->safe == Timestamp()) continue;
-    parts_.index.OnRemovable(orders->removable);
-    std::map<RegionId, std::string> blockers;
+    if (!orders.ok()) continue;
+    parts_.leaders.AdoptSafePoint(orders->safe);
+    std::map<RegionId, Status> failures;
     for (const auto& [region, led] : parts_.leaders.led()) {
-      const Status collected = Collect(region, *led, *orders);
-      if (collected.code() == StatusCode::kCorruption) {
-        return parts_.runtime.process.Exit(collected.Wrap("removing old versions"));
+      if (Status resolved = ResolveRegion(region, *led, orders->safe); !resolved.ok())
+        failures.emplace(region, std::move(resolved));
+    }
+    failures.merge(sweeper_.SweepRound(orders->removable));
+    std::map<RegionId, std::string> blockers;
+    for (const auto& [region, failure] : failures) {
+      if (failure.code() == StatusCode::kCorruption) {
+        return parts_.runtime.process.Exit(failure.Wrap("removing old versions"));
       }
-      if (collected.ok()) continue;
       // Whatever else went wrong, the next beat goes on from there.
       ORRERY_PROBE(parts_.runtime.probes, "server.garbage.put_off");
-      if (led->leadership != nullptr)
-        blockers[region] = fmt::format("region {}: {}", region.value(), collected.message());
+      if (parts_.leaders.Find(region).ok())
+        blockers[region] = fmt::format("region {}: {}", region.value(), failure.message());
     }
     ReportBlockers(std::move(blockers));
   }
@@ -109,7 +114,6 @@ void GarbageCollector::ReportBlockers(std::map<RegionId, std::string> blockers) 
   parts_.pd.Ask(TxnDriverMethod::kReportGcBlockers, EncodePd(report), Soon()).status().IgnoreError();
 }
 
-/// Sweeping begins anew where the leadership or the region is another one.
 GarbageReport GarbageCollector::Report() {
   GarbageReport report;
   std::map<RegionId, Progress> present;
@@ -117,9 +121,6 @@ GarbageReport GarbageCollector::Report() {
     const Leadership& leadership = *led->leadership;
     if (!HoldsTransactions(leadership.region())) continue;
     Progress progress{.term = leadership.term(), .version = leadership.region().epoch.version};
-    const auto known = progress_.find(region);
-    const bool same = known != progress_.end() && known->second.term == progress.term;
-    if (same && known->second.version == progress.version) progress = known->second;
     progress.resolved = resolved_.Least(leadership.region().begin, leadership.region().end);
     report.regions.push_back({.region = region, .version = progress.version, .resolved = progress.resolved});
     present.emplace(region, progress);
@@ -129,7 +130,7 @@ GarbageReport GarbageCollector::Report() {
 }
 
 /// The orders are as of the last report: what has changed since then waits for the next one.
-Status GarbageCollector::Collect(RegionId region, const txn::Led& led, const GarbageOrders& orders) {
+Status GarbageCollector::ResolveRegion(RegionId region, const txn::Led& led, Timestamp safe) {
   const auto found = progress_.find(region);
   if (found == progress_.end() || led.leadership == nullptr) return Status::Ok();
   Progress& progress = found->second;
@@ -137,24 +138,19 @@ Status GarbageCollector::Collect(RegionId region, const txn::Led& led, const Gar
     return led.leadership != nullptr && led.leadership->term() == progress.term &&
            led.leadership->region().epoch.version == progress.version;
   };
+  if (!same() || safe <= progress.resolved) return Status::Ok();
+  // A lock that was proposed before the safe point was adopted must be applied before Resolve looks for it.
+  if (led.proposals > 0 || parts_.logs_safe_points()) {
+    ORRERY_RETURN_IF_ERROR(txn::EnterSafePoint(parts_.leaders, region, safe, Soon()));
+  } else {
+    ORRERY_PROBE(parts_.runtime.probes, "server.garbage.safe_point_unlogged");
+  }
+  // It also confirms the leadership, so whoever leads these keys next learns of the safe point.
+  ORRERY_RETURN_IF_ERROR(Resolve(region, safe));
   if (!same()) return Status::Ok();
-  if (orders.safe > progress.resolved) {
-    ORRERY_RETURN_IF_ERROR(txn::EnterSafePoint(parts_.leaders, region, orders.safe, Soon()));
-    ORRERY_RETURN_IF_ERROR(Resolve(region, orders.safe));
-    if (!same()) return Status::Ok();
-    ORRERY_ASSERT(led.garbage->safe >= orders.safe);  // Else an old transaction could still lock a key.
-    progress.resolved = orders.safe;
-    resolved_.Raise(led.leadership->region().begin, led.leadership->region().end, orders.safe);
-  }
-  if (orders.removable <= progress.swept) return Status::Ok();
-  // Nothing new, and everything was swept already.
-  const bool clean = led.knows_reads && progress.swept != Timestamp() && led.newest_version <= progress.swept;
-  if (!clean) {
-    const KeySpan keys{.begin = led.leadership->region().begin, .end = led.leadership->region().end};
-    ORRERY_RETURN_IF_ERROR(txn::EnterRemoval(parts_.leaders, region, orders.removable, Soon()));
-    ORRERY_RETURN_IF_ERROR(Sweep(region, keys, progress.swept));
-  }
-  if (same()) progress.swept = orders.removable;
+  ORRERY_ASSERT(led.points().safe >= safe);  // Else an old transaction could still lock a key.
+  progress.resolved = safe;
+  resolved_.Raise(led.leadership->region().begin, led.leadership->region().end, safe);
   return Status::Ok();
 }
 
@@ -211,20 +207,6 @@ Status GarbageCollector::ResolveBatch(const std::vector<txn::OldLock>& locks) {
                group.front().lock_version(), group.size(), Printable(group.front().key()), keyspace.id);
   }
   return first_error;
-}
-
-Status GarbageCollector::Sweep(RegionId region, const KeySpan& keys, Timestamp swept) {
-  ORRERY_PROBE(parts_.runtime.probes, "server.garbage.swept");
-  txn::GarbageCursor from{.row_key = keys.begin, .from = Timestamp()};
-  do {
-    if (from.from == Timestamp()) {
-      std::optional<Bytes> candidate = parts_.index.FirstCandidate(from.row_key, keys.end, swept);
-      if (!candidate) break;
-      from.row_key = *std::move(candidate);
-    }
-    ORRERY_ASSIGN_OR_RETURN(from, txn::RemoveSomeGarbage(parts_.leaders, region, from, Soon()));
-  } while (!from.row_key.empty());
-  return Status::Ok();
 }
 
 }  // namespace orrery

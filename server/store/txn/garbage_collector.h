@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 
@@ -10,11 +11,14 @@
 #include "runtime/base/key_range_map.h"
 #include "runtime/base/key_span.h"
 #include "runtime/fiber/task.h"
-#include "server/store/txn/garbage_index.h"
+#include "server/store/txn/version_sweeper.h"
 #include "txn/garbage.h"
 #include "txn/leaders.h"
 
 namespace orrery {
+
+/// From it on, every leader learns the safe point before it accepts a lock, so regions need not log it.
+inline constexpr uint32_t kUnloggedSafePointClusterVersion = 4;
 
 /// Removes old versions from the regions that this store leads (txn/garbage.h), as far as the placement driver says. A
 /// fiber of its own. Owned by the node; what it is given outlives it.
@@ -27,7 +31,9 @@ class GarbageCollector {
     RpcClient& rpc;
     std::vector<StoreId> stores;  ///< Who knows where keys are.
     Duration retention;           ///< A short one makes the collector run more often.
-    GarbageIndex& index;
+    Store& store;
+    VersionCounts& counts;
+    std::function<bool()> logs_safe_points;  ///< Whether the cluster version requires it.
   };
 
   explicit GarbageCollector(const Parts& parts);
@@ -42,21 +48,20 @@ class GarbageCollector {
     Term term;
     uint64_t version = 0;
     Timestamp resolved;
-    Timestamp swept;
   };
 
   void Run();
   GarbageReport Report();
-  Status Collect(RegionId region, const txn::Led& led, const GarbageOrders& orders);
+  Status ResolveRegion(RegionId region, const txn::Led& led, Timestamp safe);
   Status Resolve(RegionId region, Timestamp safe);
   Status ResolveBatch(const std::vector<txn::OldLock>& locks);
   void ReportBlockers(std::map<RegionId, std::string> blockers);
-  Status Sweep(RegionId region, const KeySpan& keys, Timestamp swept);
   Deadline Soon() const;
 
   Parts parts_;
   TaskGroup behind_;
   RegionCaller regions_;
+  VersionSweeper sweeper_;
   std::map<RegionId, Progress> progress_;
   KeyRangeMap<Timestamp> resolved_;  ///< What this store has resolved stays so, in whichever region the keys are.
   std::map<RegionId, std::string> blockers_;  ///< Why regions failed in the last round.

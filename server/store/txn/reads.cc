@@ -36,8 +36,8 @@ Status Moved(const Region& region) {
 }
 
 /// Requires: the region holds data.
-Timestamp SafePoint(const Peer& peer) {
-  return peer.machine_as<DataMachine>().garbage().safe;
+Timestamp SafePoint(const Peer& peer, const txn::Leaders& leaders) {
+  return std::max(peer.machine_as<DataMachine>().garbage().safe, leaders.safe_point());
 }
 
 /// A row, whose value it takes, or the lock that stands in its way.
@@ -206,7 +206,7 @@ Result<RegionSnapshot> TxnService::TakePresent(const Call& call, Timestamp at) {
   ORRERY_ASSIGN_OR_RETURN(Peer* const peer, FindAddressed(store_, call.context));
   // Its rows may be being replaced, by its own snapshot or by that of the region that has absorbed it.
   if (peer->installing() || peer->frozen()) return peer->NotLeader();
-  return Accept(call, at, PresentState{.snapshot = peer->Snapshot(), .safe = SafePoint(*peer)});
+  return Accept(call, at, PresentState{.snapshot = peer->Snapshot(), .safe = SafePoint(*peer, leaders_)});
 }
 
 // GCC 12 warns of the Status alternative in the move of a Result that holds a value.
@@ -220,10 +220,11 @@ Result<RegionSnapshot> TxnService::TakeSnapshot(const Call& call, Timestamp at) 
   Promise<PresentState> promise;
   Future<PresentState> future = promise.GetFuture();
   // A snapshot comes from within the peer, which then still lives.
-  peer->Read(call.deadline, [peer, promise = std::move(promise)](Result<RegionSnapshot> snapshot) mutable {
-    if (!snapshot.ok()) return promise.Set(snapshot.status());
-    promise.Set(PresentState{.snapshot = *std::move(snapshot), .safe = SafePoint(*peer)});
-  });
+  peer->Read(call.deadline,
+             [peer, &leaders = leaders_, promise = std::move(promise)](Result<RegionSnapshot> snapshot) mutable {
+               if (!snapshot.ok()) return promise.Set(snapshot.status());
+               promise.Set(PresentState{.snapshot = *std::move(snapshot), .safe = SafePoint(*peer, leaders)});
+             });
   const ScopedStage stage("leader check");
   Result<PresentState> state = future.Get(call.deadline);
   ORRERY_RETURN_IF_ERROR(state.status());
@@ -242,7 +243,7 @@ bool TxnService::TryGet(const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse
   lock_table_.Raise(at);
   if (lock_table_.Holds(row_key)) return false;
   const std::optional<RegionSnapshot> snapshot = (*peer)->TryRead();
-  if (!snapshot || at < SafePoint(**peer) || !snapshot->CheckOpen(row_key).ok()) return false;
+  if (!snapshot || at < SafePoint(**peer, leaders_) || !snapshot->CheckOpen(row_key).ok()) return false;
   std::optional<std::optional<SeenRow>> row = txn::TryReadRow(*snapshot, at, row_key);
   if (!row) return false;
   if (const Status admitted = traffic_.Admit((*peer)->region_id(), Access::kRead, row_key); !admitted.ok()) {

@@ -1,5 +1,6 @@
 #include "server/store/txn/transactions.h"
 
+#include "api/pd_admin_api.h"
 #include "runtime/base/metrics.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/runtime.h"
@@ -30,6 +31,10 @@ Transactions::Transactions(const Parts& parts) {
     waits_.emplace(parts.runtime, *parts.pd);
     service.waits = waits_->Functions();
     parts.leaders.UseTimestamps(std::bind_front(&PdClient::GetTimestamp, parts.pd));
+    parts.leaders.UseSafePoints([pd = parts.pd](Deadline deadline) -> Result<Timestamp> {
+      ORRERY_ASSIGN_OR_RETURN(const GcOverview gc, pd->Call<GcOverview>(PdAdminMethod::kGc, Bytes(), deadline));
+      return gc.safe_point;
+    });
     service.get_timestamp = std::bind_front(&txn::Leaders::TakeTimestamp, &parts.leaders);
   }
   if (parts.pd != nullptr && parts.access != nullptr) {
@@ -48,13 +53,17 @@ Transactions::Transactions(const Parts& parts) {
   }
   if (parts.pd == nullptr) return;
   learning_reads_ = parts.runtime.domain.Spawn("learn reads", [&leaders = parts.leaders] { leaders.LearnReads(); });
+  learning_safe_points_ =
+      parts.runtime.domain.Spawn("learn safe points", [&leaders = parts.leaders] { leaders.LearnSafePoints(); });
   garbage_.emplace(GarbageCollector::Parts{.runtime = parts.runtime,
                                            .leaders = parts.leaders,
                                            .pd = *parts.pd,
                                            .rpc = *parts.rpc,
                                            .stores = parts.drivers,
                                            .retention = parts.versions_kept,
-                                           .index = parts.garbage});
+                                           .store = parts.store,
+                                           .counts = parts.versions,
+                                           .logs_safe_points = parts.logs_safe_points});
   garbage_->Start();
   if (parts.metrics == nullptr) return;
   parts.metrics->Add([this](MetricsText& text) {

@@ -31,7 +31,8 @@ class Transactions {
     PdLeader* pd_leader;           ///< Null, too, if its replicas are elsewhere.
     std::vector<StoreId> drivers;  ///< Whose processes hold the placement driver.
     Duration versions_kept;
-    GarbageIndex& garbage;
+    VersionCounts& versions;
+    std::function<bool()> logs_safe_points;  ///< As in GarbageCollector::Parts.
     bool tikv_clients = false;   ///< Whether this process offers the placement driver to transactional TiKV clients.
     Metrics* metrics = nullptr;  ///< Gets the metrics of garbage collection. May be null.
     const AccessControl* access = nullptr;    ///< Null: access control is off.
@@ -50,6 +51,7 @@ class Transactions {
   std::optional<TxnDriver> driver_;
   std::optional<GarbageCollector> garbage_;
   Task learning_reads_;
+  Task learning_safe_points_;
 };
 
 }  // namespace orrery

@@ -311,6 +311,25 @@ TEST_CASE("Garbage collection: clients can poll a safe point before stores enfor
   });
 }
 
+TEST_CASE("Garbage collection: a new leader refuses a lock behind a safe point that its region has not logged") {
+  GcCluster gc;
+  REQUIRE(gc.cluster.Finalize().ok());
+  Timestamp start;
+  gc.Run([&](GcClient& client) {
+    start = client.Now();
+    client.Sleep(2 * kGcCycle);
+  });
+  REQUIRE(gc.cluster.ProbeCount("server.garbage.safe_point_unlogged") > 0);
+  for (const uint64_t store : {1, 2, 3}) gc.cluster.Crash(StoreId(store));
+  for (const uint64_t store : {1, 2, 3}) gc.cluster.Boot(StoreId(store));
+  gc.Run([&](GcClient& client) {
+    const ManualTransaction txn{.regions = client.regions, .start = start, .primary = "k"};
+    CHECK_FALSE(txn.Prewrite("k", "v", client.Soon()).ok());
+    CHECK(client.State(0, "k") == "0");
+    client.PutTwice(0, "k");
+  });
+}
+
 TEST_CASE("Garbage collection: an overtaken transaction learns the cause, unless it may have committed") {
   GcCluster().Run([](GcClient& client) {
     const ManualTransaction txn = client.Begin(0, "k");

@@ -1,0 +1,44 @@
+#pragma once
+
+#include <vector>
+
+#include "runtime/fiber/task.h"
+#include "runtime/fiber/task_group.h"
+#include "server/cleanup/cleanup_task.h"
+
+namespace orrery {
+
+class Store;
+struct Runtime;
+
+/// Visits the keys of a cleanup task whose timers are due. It has fibers of its own, so it never waits for a Cleaner's
+/// pass, and a slow region does not keep the others. Every replica reads such a key, the leader removes it, and each
+/// sets its timer again for as long as the key is there.
+class TimerRunner {
+ public:
+  static constexpr Duration kTick = milliseconds(250);
+
+  /// Starts. The arguments outlive it. Does not suspend.
+  TimerRunner(Runtime& runtime, Store& store, CleanupTask& task);
+
+  uint64_t read_rows() const { return read_rows_; }
+
+ private:
+  void Run();
+  /// `keys` are in order, and were in one region when they fired.
+  void Visit(const std::vector<Bytes>& keys);
+  /// Nothing if their replica cannot be read now.
+  std::optional<RegionSnapshot> AwaitState(const std::vector<Bytes>& keys);
+  Status RemoveDue(const RegionSnapshot& state, const std::vector<Bytes>& keys);
+
+  Runtime& runtime_;
+  Store& store_;
+  CleanupTask& task_;
+  uint64_t read_rows_ = 0;
+  uint64_t visits_begun_ = 0;
+  uint64_t failures_ = 0;
+  TaskGroup visits_;
+  Task running_;
+};
+
+}  // namespace orrery
