@@ -28,5 +28,5 @@ target_include_directories(orrery_etcd_api SYSTEM PUBLIC ${CMAKE_BINARY_DIR}/gen
 target_compile_options(orrery_etcd_api PRIVATE -w)
 target_link_libraries(orrery_etcd_api PUBLIC gRPC::grpc++ protobuf::libprotobuf)
 
-orrery_program(orrery_load SOURCES main.cc load.cc etcd_load.cc orrery_load.cc rocks_load.cc
+orrery_program(orrery_load SOURCES main.cc load.cc etcd_load.cc orrery_load.cc redis_load.cc rocks_load.cc
   LIBRARIES orrery_cli orrery_etcd_api ${ORRERY_ROCKSDB_LIBRARY} Threads::Threads BENCHMARK)

@@ -50,6 +50,7 @@ class EtcdLoad {
     const Clock::time_point start = Clock::now();
     measured_from_ = start + Span(options_.warmup_seconds);
     end_ = measured_from_ + Span(options_.seconds);
+    result_.ended = cli::SecondCounts(options_.seconds);
     gap_ = options_.rate > 0 ? Span(options_.clients / options_.rate) : Clock::duration(0);
     for (uint32_t i = 0; i < options_.clients; ++i) {
       clients_[i].index = i;
@@ -118,6 +119,7 @@ class EtcdLoad {
 
   void Finish(Client& client) {
     --under_way_;
+    if (client.status.ok()) result_.ended.Add(Clock::now() - measured_from_);
     if (!client.status.ok()) {
       if (result_.errors++ == 0) result_.first_error = client.status.error_message();
     } else if (client.due >= measured_from_) {

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "cli/kv/latencies.h"
+#include "cli/kv/second_counts.h"
 
 namespace orrery::bench {
 
@@ -24,6 +25,7 @@ struct LoadResult {
   std::string first_error;
   double seconds = 0;
   cli::Latencies latencies;  ///< One for each operation that succeeded.
+  cli::SecondCounts ended;   ///< The same operations. RocksDB alone does not count them.
 
   /// One JSON object on one line.
   std::string ToJson(const LoadOptions& options);

@@ -4,6 +4,7 @@
 
 #include "bench/etcd_load.h"
 #include "bench/orrery_load.h"
+#include "bench/redis_load.h"
 #include "bench/rocks_load.h"
 
 namespace {
@@ -13,11 +14,13 @@ struct Arguments {
   std::vector<std::string> endpoints;
   std::string config = "cluster.toml";
   std::string directory;
+  uint16_t port = 0;
   orrery::bench::LoadOptions load;
 };
 
 orrery::Result<orrery::bench::LoadResult> Run(const Arguments& arguments) {
   if (arguments.target == "etcd") return orrery::bench::LoadEtcd(arguments.endpoints, arguments.load);
+  if (arguments.target == "redis") return orrery::bench::LoadRedis(arguments.port, arguments.load);
   if (arguments.target == "rocksdb") return orrery::bench::LoadRocks(arguments.directory, arguments.load);
   return orrery::bench::LoadOrrery(arguments.config, arguments.load);
 }
@@ -25,11 +28,12 @@ orrery::Result<orrery::bench::LoadResult> Run(const Arguments& arguments) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  CLI::App app("One load generator for Orrery, etcd and RocksDB alone; ci/bench runs it");
+  CLI::App app("One load generator for Orrery, etcd, Redis servers and RocksDB alone; ci/bench runs it");
   Arguments arguments;
-  app.add_option("target", arguments.target)->required()->check(CLI::IsMember({"etcd", "orrery", "rocksdb"}));
+  app.add_option("target", arguments.target)->required()->check(CLI::IsMember({"etcd", "orrery", "redis", "rocksdb"}));
   app.add_option("--endpoints", arguments.endpoints, "etcd: host:port of the members");
   app.add_option("--config", arguments.config, "orrery: the cluster's file");
+  app.add_option("--port", arguments.port, "redis: the server's port on the loopback");
   app.add_option("--directory", arguments.directory, "rocksdb: where to write");
   app.add_option("--operation", arguments.load.operation)->check(CLI::IsMember({"put", "get"}));
   app.add_option("--clients", arguments.load.clients)->check(CLI::PositiveNumber);

@@ -16,6 +16,7 @@ Result<LoadResult> LoadOrrery(const std::string& config_path, const LoadOptions&
   const int code = cli::RunSession(cli::SessionOptions{.config_path = config_path}, [&](cli::Session& session) {
     ORRERY_ASSIGN_OR_RETURN(cli::KvLoadCounts counts, cli::RunKvLoad(session, load));
     result.latencies = options.operation == "put" ? std::move(counts.puts) : std::move(counts.gets);
+    result.ended = std::move(counts.ended);
     result.errors = counts.errors;
     if (!counts.first_error.ok()) result.first_error = counts.first_error.ToString();
     return Status::Ok();

@@ -1,6 +1,10 @@
 """ci/bench [PART ...]: what Orrery does on real processes and disks. Without a word: all.
 
 page: the parts that docs/reference/performance.md shows, with the options that it names; rewrites its tables and its chart. Give it alone.
+large: puts, gets, SET and GET of 1 kB over 100 regions, with four times as much data as block cache, beside the last release, etcd and
+Kvrocks: the rate, the worst second and p99.9. By default --seconds 60 and --megabytes 500.
+ratios: this build against the last release, beyond the cache, over many regions, in one region, and for p99.9 over 12 times --seconds.
+By default --rounds 5, and --megabytes 100 beyond the cache.
 restart: the time until a store serves again after kill -9 with a full journal.
 transactions: point reads, commits of one and of ten keys, pessimistic updates, by our own client.
 overheads: transactions against raw requests, and 100 regions against one.
@@ -52,6 +56,7 @@ import bench_cold
 import bench_feed
 import bench_grpc
 import bench_jobs
+import bench_large
 import bench_loop
 import bench_overheads
 import bench_page
@@ -279,31 +284,35 @@ PARTS = {"embedded": embedded, "transactions": bench_clients.transactions, "ycsb
          "tls": bench_protection.tls, "encryption": bench_protection.encryption,
          "backup": bench_backup.backup_and_restore, "jobs": bench_jobs.job_queues,
          "viewer": bench_viewer.first_paint, "timeouts": bench_timeouts.timeouts, "rebalance": bench_rebalance.add_a_store,
-         "writes": bench_writes.against_release, "restart": bench_restart.restarts, "feed": bench_feed.feed}
+         "writes": bench_writes.against_release, "restart": bench_restart.restarts, "feed": bench_feed.feed,
+         "large": bench_large.large, "ratios": bench_large.ratios}
+DEFAULTS = {"seconds": 5.0, "rounds": 3, "megabytes": 1000}
+DEFAULTS_OF_PARTS = {"large": {"seconds": 60.0, "megabytes": 500}, "ratios": {"rounds": 5, "megabytes": 100}}
 
 
 def main():
     parser = argparse.ArgumentParser(prog="ci/bench", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
-    parser.add_argument("--seconds", type=float, default=float(os.environ.get("ORRERY_BENCH_SECONDS", "5")))
-    parser.add_argument("--rounds", type=int, default=int(os.environ.get("ORRERY_BENCH_ROUNDS", "3")))
-    parser.add_argument("--megabytes", type=int, default=1000, help="of the parts backup and rebalance")
+    parser.add_argument("--seconds", type=float, default=os.environ.get("ORRERY_BENCH_SECONDS"))
+    parser.add_argument("--rounds", type=int, default=os.environ.get("ORRERY_BENCH_ROUNDS"))
+    parser.add_argument("--megabytes", type=int, help="of the parts backup and rebalance (default: 1000), large and ratios")
     parser.add_argument("--jobs", type=int, default=0, help="of the part jobs (default: 1,000 times --seconds)")
     parser.add_argument("--queues", default="", help="of the part jobs: bullmq or celery (default: both)")
     as_flags = {f"--{part}": part for part in PARTS if part != "jobs"}
     arguments = parser.parse_args([as_flags.get(word, word) for word in sys.argv[1:]])
     if arguments.jobs < 0:
         raise Failure("--jobs must not be negative")
-    if arguments.seconds < 1 or arguments.rounds < 1:
+    given = {name: value for name, value in vars(arguments).items() if value is not None}
+    if given.get("seconds", 1) < 1 or given.get("rounds", 1) < 1:
         raise Failure("at least one round of one second")
-    if arguments.megabytes < 1:
+    if given.get("megabytes", 1) < 1:
         raise Failure("at least one megabyte")
     if arguments.parts == ["page"]:
         bench_page.measure_page()
         return 0
     FOLDER.mkdir(parents=True, exist_ok=True)
     for part in choose(list(PARTS), str, ",".join(arguments.parts), "part"):
-        PARTS[part](arguments)
+        PARTS[part](argparse.Namespace(**(DEFAULTS | DEFAULTS_OF_PARTS.get(part, {}) | given)))
     capture(["rm", "-rf", str(FOLDER)])
     return 0
 

@@ -40,7 +40,7 @@ def orrery_bench(cluster: Cluster, mix: str, clients: int, keys: int, value_byte
 
 def orrery_load(target: str, where: Sequence[object], operation: str, clients: int, keys: int, value_bytes: int, seconds: float,
                 warmup: float, rate: float = 0) -> Any:
-    """The report of the load generator that drives Orrery, etcd and RocksDB alike."""
+    """The report of the load generator that drives Orrery, etcd, Redis servers and RocksDB alike."""
     output = must([program("orrery_load"), target, *where, "--operation", operation, "--clients", clients, "--keys", keys,
                    "--value-bytes", value_bytes, "--seconds", seconds, "--warmup", warmup, "--rate", rate],
                   f"orrery_load {target} {operation}", timeout=warmup + seconds + 120)

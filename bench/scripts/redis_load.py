@@ -6,11 +6,11 @@ import os
 import pathlib
 import shutil
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 import resp
-from clusters import DevCluster
+from clusters import Cluster
 from common import free_ports, fresh_folder, must, program, start, stop, wait_for
 from cpu_meter import cpu_seconds
 from measuring import FOLDER, new_cluster
@@ -32,14 +32,14 @@ def awaited(port: int, pids: list[int]) -> Server:
     return Server(port, pids)
 
 
-def store_of(cluster: DevCluster, place: str) -> Server:
+def store_of(cluster: Cluster, place: str) -> Server:
     leader = int(cluster.ctl("region", "list")[-1]["leader"])
     return awaited(cluster.redis_port({CLUSTER: 1, LEADER: leader, FOLLOWER: leader % 3 + 1}[place]), cluster.pids())
 
 
 @contextlib.contextmanager
-def serving(system: str, orrery: pathlib.Path | None = None) -> Iterator[Server]:
-    """A fresh server that syncs every write. A cluster runs the program `orrery`, or else that of this build."""
+def serving(system: str, orrery: pathlib.Path | None = None, options: Sequence[object] = ()) -> Iterator[Server]:
+    """A fresh server that syncs every write. A cluster runs the program `orrery`, or else that of this build; others get `options`."""
     if system in (CLUSTER, LEADER, FOLLOWER):
         with new_cluster("redis", redis=True, orrery=orrery) as cluster:
             yield store_of(cluster, system)
@@ -49,7 +49,8 @@ def serving(system: str, orrery: pathlib.Path | None = None) -> Iterator[Server]
         REDIS: ["redis-server", "--bind", "127.0.0.1", "--appendonly", "yes", "--appendfsync", "always", "--save", ""],
         KVROCKS: [KVROCKS_PROGRAM, "--bind", "127.0.0.1", "--rocksdb.write_options.sync", "yes"]}
     folder, port = fresh_folder(FOLDER / "redis"), free_ports(1)
-    process = start([*commands[system], "--port", port, "--dir", folder], stdout=subprocess.DEVNULL, stderr=subprocess.STDOUT)
+    process = start([*commands[system], *options, "--port", port, "--dir", folder],
+                    stdout=subprocess.DEVNULL, stderr=subprocess.STDOUT)
     try:
         yield awaited(port, [process.pid])
     finally:

@@ -33,6 +33,7 @@ class KvLoad {
         end_(measured_from_ + Span(options.seconds)) {}
 
   KvLoadCounts Run() {
+    counts_.ended = SecondCounts(options_.seconds);
     TaskGroup clients(session_.runtime.domain, "load", options_.clients);
     for (uint32_t i = 0; i < options_.clients; ++i) {
       clients.Spawn({"client", i}, [this, i] { RunClient(i); });
@@ -69,6 +70,7 @@ class KvLoad {
       if (counts_.errors++ == 0) counts_.first_error = status;
     } else {
       progress_.Update(++done_, session_.runtime.clock.Now());
+      counts_.ended.Add(session_.runtime.clock.Now() - measured_from_);
     }
     if (status.ok() && due >= measured_from_) {
       (put ? counts_.puts : counts_.gets).Add(session_.runtime.clock.FreshNow() - due);

@@ -5,6 +5,7 @@
 
 #include "cli/common/session.h"
 #include "cli/kv/latencies.h"
+#include "cli/kv/second_counts.h"
 #include "runtime/base/bytes.h"
 
 namespace orrery::cli {
@@ -23,8 +24,9 @@ struct KvLoadOptions {
 
 /// What came of it; latencies only of operations that were due after the warm-up.
 struct KvLoadCounts {
-  Latencies puts;  ///< Also of transactions that write.
-  Latencies gets;  ///< Also of transactions that only read.
+  Latencies puts;      ///< Also of transactions that write.
+  Latencies gets;      ///< Also of transactions that only read.
+  SecondCounts ended;  ///< Operations that succeeded, by the second after the warm-up.
   uint64_t errors = 0;
   Status first_error;
 };
