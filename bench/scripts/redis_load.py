@@ -39,7 +39,7 @@ def store_of(cluster: Cluster, place: str) -> Server:
 
 @contextlib.contextmanager
 def serving(system: str, orrery: pathlib.Path | None = None, options: Sequence[object] = ()) -> Iterator[Server]:
-    """A fresh server that syncs every write. A cluster runs the program `orrery`, or else that of this build; others get `options`."""
+    """A fresh server that syncs every write. A cluster runs `orrery`, or else this build; other servers get `options`."""
     if system in (CLUSTER, LEADER, FOLLOWER):
         with new_cluster("redis", redis=True, orrery=orrery) as cluster:
             yield store_of(cluster, system)
