@@ -158,10 +158,12 @@ void CheckResolvedMarks(const Inspection& at) {
   at.rules.About(at.store);
   CheckMarks(at, "store-resolved", transactions.garbage_->resolved_, at.process.store_resolved);
   if (!transactions.driver_) return;
-  CheckMarks(at, "pd-resolved", transactions.driver_->resolved_, at.process.driver_resolved);
+  CheckMarks(at, "pd-resolved", transactions.driver_->resolved_.by_key(), at.process.driver_resolved);
+  const Bytes first = RowKey(KeyMode::kTransactional, Keyspace(), "");
+  at.rules.Derived("pd-least-resolved", transactions.driver_->resolved_.Least().value(),
+                   transactions.driver_->resolved_.by_key().Least(first, "").value());
   const Timestamp removable = transactions.driver_->removable_;
   if (std::exchange(at.process.removable, removable) >= removable) return;
-  const Bytes first = RowKey(KeyMode::kTransactional, Keyspace(), "");
   at.rules.ClaimedAtMost("pd-removable", removable.value(), at.ledger->OnResolved(first, "", removable).value());
 }
 

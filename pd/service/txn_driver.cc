@@ -11,7 +11,6 @@
 #include "runtime/clock.h"
 #include "runtime/log.h"
 #include "runtime/runtime.h"
-#include "txn/mvcc/version_key.h"
 
 namespace orrery {
 namespace {
@@ -73,7 +72,7 @@ Status TxnDriver::Begin() {
   if (term == term_) return Status::Ok();
   term_ = term;
   waits_ = txn::WaitGraph();
-  resolved_ = {};
+  resolved_ = ResolvedMarks();
   removable_ = Timestamp();
   progressed_ = parts_.runtime.clock.Now();
   store_blockers_.clear();
@@ -109,7 +108,7 @@ Result<GarbageOrders> TxnDriver::HearGarbage(const GarbageReport& report) {
   if (!tikv_clients) notice_.Enforce(State().gc_safe_point());
   notice_.Publish(State().gc_safe_point(), now);
   const Timestamp safe = notice_.enforced();
-  const Timestamp removable = std::max(removable_, std::min(safe, ResolvedEverywhere()));
+  const Timestamp removable = std::max(removable_, std::min(safe, resolved_.Least()));
   if (removable > removable_ || removable == safe) progressed_ = now;
   removable_ = removable;
   LogBlockers();
@@ -134,11 +133,17 @@ std::vector<std::string> TxnDriver::Blockers() const {
     blockers.insert(blockers.end(), report.sentences.begin(), report.sentences.end());
   }
   if (!blockers.empty() || removable_ == notice_.enforced() || now - progressed_ < kGcBlockedAfter) return blockers;
-  for (const auto& [region, leader] : parts_.leader.RegionsIn("", "")) {
-    const bool ahead = resolved_.Least(region.begin, region.end) > removable_;
-    if (ahead || !HoldsTransactions(region) || blockers.size() == kListedRegionsMax) continue;
-    blockers.push_back(fmt::format("region {}: no leader has reported its old locks as resolved", region.id.value()));
-  }
+  RegionId listed;  // One region may span several ranges.
+  resolved_.VisitAtMost(removable_, [&](ByteView begin, ByteView end) {
+    parts_.leader.coordinator()->view().regions().VisitFrom(begin, [&](const RegionReport& report) {
+      const Region& region = report.region;
+      if (!RangesOverlap(region.begin, region.end, begin, end)) return false;
+      if (std::exchange(listed, region.id) == region.id) return true;
+      blockers.push_back(fmt::format("region {}: no leader has reported its old locks as resolved", region.id.value()));
+      return blockers.size() < kListedRegionsMax;
+    });
+    return blockers.size() < kListedRegionsMax;
+  });
   if (blockers.empty()) blockers.emplace_back("some key ranges have no known region");
   return blockers;
 }
@@ -188,20 +193,6 @@ void TxnDriver::RaiseSafePoint(bool tikv_clients) {
   // Refused, or held back by a service, it is tried again with the next report.
   parts_.leader.TryRaiseGcSafePoint(MakeTimestamp(wanted_ms, 0)).IgnoreError();
   raising_ = false;
-}
-
-/// Zero if not all regions that hold transactional data are known.
-Timestamp TxnDriver::ResolvedEverywhere() const {
-  Timestamp least = txn::kNewest;
-  std::optional<Bytes> covered;  // The keys before it; none yet.
-  for (const auto& [region, leader] : parts_.leader.RegionsIn("", "")) {
-    if (covered && (covered->empty() || *covered != region.begin)) return Timestamp();
-    if (!covered && !region.begin.empty()) return Timestamp();
-    covered = region.end;
-    if (!HoldsTransactions(region)) continue;
-    least = std::min(least, resolved_.Least(region.begin, region.end));
-  }
-  return covered && covered->empty() ? least : Timestamp();
 }
 
 }  // namespace orrery

@@ -3,9 +3,9 @@
 #include <map>
 
 #include "api/txn_driver_api.h"
+#include "pd/resolved_marks.h"
 #include "pd/service/pd_leader.h"
 #include "pd/service/safe_point_notice.h"
-#include "runtime/base/key_range_map.h"
 #include "runtime/rpc/rpc_server.h"
 #include "txn/wait_graph.h"
 
@@ -55,13 +55,12 @@ class TxnDriver {
   std::vector<std::string> Blockers() const;
   void LogBlockers();
   void RaiseSafePoint(bool tikv_clients);
-  Timestamp ResolvedEverywhere() const;
 
   Parts parts_;
   Instant started_;
   Term term_;
   txn::WaitGraph waits_;
-  KeyRangeMap<Timestamp> resolved_;  ///< By key, so that splits and merges lose nothing of it.
+  ResolvedMarks resolved_;
   Timestamp removable_;
   SafePointNotice notice_;
   Instant progressed_;  ///< When removable_ last rose, or had nothing to wait for.
