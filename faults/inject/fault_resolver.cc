@@ -25,8 +25,9 @@ constexpr double kMergeablePairShare = 0.85;
 /// Half of the draws take one that nearly every run sends all the time.
 uint16_t AnyMethod(Random& random) {
   constexpr RpcMethod kFrequent[] = {
-      PdMethod::kStoreHeartbeat, PdMethod::kRegionHeartbeat, PdMethod::kTimestamps,  ClusterMethod::kReportStore,
-      KvMethod::kRegions,        TxnDriverMethod::kGarbage,  StoreMethod::kKvCommit, StoreMethod::kKvCheckTxnStatus};
+      PdMethod::kStoreHeartbeat,   PdMethod::kRegionHeartbeat,    PdMethod::kTimestamps,
+      ClusterMethod::kReportStore, ClusterMethod::kReportRegions, KvMethod::kRegions,
+      TxnDriverMethod::kGarbage,   StoreMethod::kKvCommit,        StoreMethod::kKvCheckTxnStatus};
   if (random.Chance(0.5)) return kFrequent[random.Below(std::size(kFrequent))].number();
   return kMethodTable[random.Below(std::size(kMethodTable))].number;
 }

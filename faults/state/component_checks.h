@@ -151,6 +151,8 @@ void CheckRedis(const Inspection& at);
 
 /// What the store's leaders believe of their followers. The cost of a visit to each of those.
 void CheckLeaders(const Inspection& at);
+/// What the store believes that the placement driver has heard of its regions.
+void CheckRegionReports(const Inspection& at);
 
 // The cost of rebuilding a cache or an index.
 void CheckLogCache(const Inspection& at);

@@ -88,6 +88,22 @@ void CheckLeader(const Inspection& at, const Peer& leader) {
   at.rules.ClaimedAtMost("lease-by-quorum", lease, EarliestElection(raft.conf(), short_holds));
 }
 
+/// A leader sleeps only with a majority, and leaves no member behind whose store it hears.
+void CheckSleeper(const Inspection& at, const Peer& leader) {
+  const raft::Raft& raft = leader.raft();
+  const auto is_heard = [&leader](PeerId peer) {
+    return peer == leader.id() || leader.context_.contacts.IsWell(leader.members_.at(peer).life);
+  };
+  const auto is_left_behind = [&](const raft::Progress& member) {
+    const bool has_all = member.state == raft::ProgressState::kReplicate && member.match == raft.log().last_index();
+    return member.peer != leader.id() && !has_all && is_heard(member.peer);
+  };
+  at.rules.About(at.store, leader.region_id());
+  at.rules.ClaimedAtLeast("sleeping-majority", raft::HeldByMajorities(raft.conf(), is_heard) ? 1 : 0, 1);
+  at.rules.ClaimedAtMost("members-left-behind",
+                         static_cast<uint64_t>(std::ranges::count_if(raft.progress(), is_left_behind)), 0);
+}
+
 }  // namespace
 
 void CheckLeaders(const Inspection& at) {
@@ -96,6 +112,7 @@ void CheckLeaders(const Inspection& at) {
   if (store.parts().observer == nullptr) return;
   for (const auto& [id, peer] : store.peers()) {
     if (peer->stopped() || !peer->is_leader()) continue;
+    if (peer->asleep()) CheckSleeper(at, *peer);
     // One that sleeps is judged for its lease, which it must have given up.
     if (!peer->asleep() || peer->reads_.lease_until_ != Instant::Min()) CheckLeader(at, *peer);
   }

@@ -6,6 +6,7 @@
 #include "pd/operator_safety.h"
 #include "pd/pd_machine.h"
 #include "server/node/store_data.h"
+#include "server/node/store_services.h"
 
 namespace orrery::faults {
 namespace {
@@ -68,6 +69,21 @@ void CheckPlacementDriver(const Inspection& at) {
   at.rules.ClaimedAtMost("timestamp-window", timestamps.below_ms_, state.timestamps_below_ms());
   at.rules.ClaimedAtMost("id-window", leader->ids_.below_, state.ids_below());
   at.cluster.next_timestamp = std::max(at.cluster.next_timestamp, next_timestamp);
+}
+
+/// A sleeping region is not reported again, so what its store takes for heard must have been.
+void CheckRegionReports(const Inspection& at) {
+  const DriverPlacement* const placement = at.layers.services.driver();
+  const StoreAgent* const agent = placement == nullptr ? nullptr : placement->agent();
+  const std::optional<NodeLayers> driver = at.layers_of(at.cluster.driver);
+  const PdLeader* const leader = driver ? driver->data.pd_leader() : nullptr;
+  if (agent == nullptr || leader == nullptr || !leader->leads()) return;
+  for (const auto& [region, last] : agent->reported_) {
+    const RegionReport* const known = leader->coordinator()->view().regions().Find(region);
+    if (last.heard_by != leader->term() || known == nullptr || known->region.epoch != last.epoch) continue;
+    at.rules.About(at.store, region);
+    at.rules.ClaimedAtMost("reported-term", last.term.value(), known->term.value());
+  }
 }
 
 void CheckPlacementIndex(const Inspection& at) {

@@ -125,6 +125,7 @@ class StateChecker::State {
     if (!everything && process.visits % kVisitsPerComparison != 0) return;
     CheckLeaders(at);
     CheckLeaderships(at);
+    CheckRegionReports(at);
 
     if (!rebuilds) return;
     CheckLogCache(at);

@@ -1,6 +1,7 @@
 #include "server/store/store_agent.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "api/kv_api.h"
 #include "pd/operator.h"
@@ -9,6 +10,7 @@
 #include "runtime/address_book.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
+#include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
@@ -37,6 +39,9 @@ constexpr uint32_t kRefusalsBeforeExit = 15;
 constexpr TunableDuration kPatience("timeout.server.report", seconds(5), milliseconds(20));
 /// A region of which nothing changes is reported this often.
 constexpr TunableDuration kIdleReport("timeout.server.idle_report", seconds(10), milliseconds(100));
+constexpr TunableSize kReportsAtOnce("size.server.region_reports", kRegionReportsMax);
+/// A request ends with the report whose region's first and last keys bring it to so many bytes.
+constexpr size_t kReportedKeyBytesMax = size_t{256} << 10;
 constexpr size_t kJobsMax = 4;
 constexpr size_t kReportedLoadsMax = 64;
 /// A member that lacks more entries is not ready to vote.
@@ -45,6 +50,16 @@ constexpr uint64_t kNearEntries = 64;
 const raft::Member* MemberOn(const Peer& peer, const StoreLife& life) {
   const RegionMember* member = peer.region().MemberOn(life.store);
   return member != nullptr && member->life == life ? peer.conf().Find(member->peer) : nullptr;
+}
+
+std::vector<PeerId> PendingMembers(const Peer& leader) {
+  std::vector<PeerId> pending;
+  for (const raft::Progress& progress : leader.raft().progress()) {
+    if (progress.peer == leader.id()) continue;
+    const bool follows = progress.state == raft::ProgressState::kReplicate;
+    if (!follows || progress.match + kNearEntries < leader.raft().commit()) pending.push_back(progress.peer);
+  }
+  return pending;
 }
 
 /// The replica votes, and no earlier incarnation of its store is left in the group.
@@ -80,15 +95,31 @@ void StoreAgent::Run() {
   }
   parts_.pd.set_eager(false);
   if (eager) beat_ = kFirstBeat;
+  reports_ = parts_.runtime.domain.Spawn("region reports", [this] { RunReports(); });
   while (true) {
-    busy_ = false;
     ReportStore();
+    ++beats_;
+    beats_changed_.NotifyAll();
+    // What the regions are told decides when the next beat is due, but they must not hold it up for long.
+    const Deadline soon = Deadline::After(parts_.runtime.clock.Now(), kBusyBeat);
+    if (!beats_changed_.AwaitUntil(soon, [this] { return reported_beats_ == beats_; })) {
+      ORRERY_PROBE(parts_.runtime.probes, "server.agent.beat_passes_reports");
+    }
+    const Duration pause = std::min(beat_, std::exchange(busy_, false) ? kBusyBeat : kBeat);
+    parts_.runtime.scheduler.SleepFor(TunableDuration("timeout.server.heartbeat", pause, milliseconds(30)).Get());
+    beat_ = std::min(kBeat, beat_ * 3 / 2);
+  }
+}
+
+/// One round after each heartbeat, whose answer names the leader and the regions that it wants.
+void StoreAgent::RunReports() {
+  while (true) {
+    beats_changed_.Await([this] { return reported_beats_ < beats_; });
+    const uint64_t beats = beats_;
     ReportRegions();
     orphans_.Run();
-    parts_.runtime.scheduler.SleepFor(
-        TunableDuration("timeout.server.heartbeat", std::min(beat_, busy_ ? kBusyBeat : kBeat), milliseconds(30))
-            .Get());
-    beat_ = std::min(kBeat, beat_ * 3 / 2);
+    reported_beats_ = beats;
+    beats_changed_.NotifyAll();
   }
 }
 
@@ -158,7 +189,6 @@ void StoreAgent::ReportStore() {
       reporter_.Report(report, Deadline::After(parts_.runtime.clock.Now(), kPatience.Get()));
   if (!orders.ok()) return;  // The next beat says it again.
   parts_.time.Note(MakeTimestamp(orders->clock_ms, 0), parts_.runtime.clock.Now());
-  pd_term_ = orders->term;
   // The first regions may wait for other stores for long; when those come, this one must not be a whole beat late.
   const bool lacks_stores =
       orders->stores.size() < parts_.config.placement.replicas && ShareOf(parts_.store).replicas == 0;
@@ -244,8 +274,10 @@ bool StoreAgent::IsDue(const Peer& peer) {
   const Instant now = parts_.runtime.clock.Now();
   LastReport& last = reported_[peer.region_id()];
   if (last.epoch == peer.region().epoch && last.term == peer.term()) {
-    if (now < last.next && last.heard_by == pd_term_) return false;
-    const bool same = last.applied == peer.applied() && last.heard_by == pd_term_;
+    const bool is_heard = last.heard_by >= reporter_.pd_term();
+    if (now < last.next && is_heard) return false;
+    // A member that returns may catch up, and the region sleep again, between two looks.
+    const bool same = is_heard && last.applied == peer.applied() && last.pending == PendingMembers(peer);
     if (peer.asleep() && last.asleep && same && !HasShrunk(peer, last)) return false;
   }
   if (last.epoch.version != peer.region().epoch.version) parts_.loads.Forget(peer.region_id());
@@ -254,7 +286,7 @@ bool StoreAgent::IsDue(const Peer& peer) {
                     .term = peer.term(),
                     .applied = peer.applied(),
                     .asleep = peer.asleep(),
-                    .heard_by = pd_term_,
+                    .pending = PendingMembers(peer),
                     .next = now + kIdleReport.Get(),
                     .reclaims = parts_.store.parts().engine.Reclaims()};
   return true;
@@ -273,11 +305,7 @@ RegionReport StoreAgent::ReportOf(const Peer& peer) const {
   for (const KeyRange& rows : ReplicatedRows(report.region.begin, report.region.end)) {
     report.size_bytes += parts_.store.parts().engine.ApproximateBytes(rows);
   }
-  for (const raft::Progress& progress : peer.raft().progress()) {
-    if (progress.peer == peer.id()) continue;
-    const bool follows = progress.state == raft::ProgressState::kReplicate;
-    if (!follows || progress.match + kNearEntries < peer.raft().commit()) report.pending.push_back(progress.peer);
-  }
+  report.pending = PendingMembers(peer);
   return report;
 }
 
@@ -289,25 +317,46 @@ void StoreAgent::ReportRegions() {
   const auto is_gone = [this](const auto& each) { return parts_.store.Find(each.first) == nullptr; };
   std::erase_if(reported_, is_gone);
   std::erase_if(overestimated_, is_gone);
+  std::vector<RegionReport> reports;
+  size_t key_bytes = 0;
   for (const RegionId region : led) {
     Peer* peer = parts_.store.Find(region);
     if (peer == nullptr || !peer->is_leader() || !IsDue(*peer)) continue;
-    const RegionReport report = ReportOf(*peer);
+    const RegionReport& report = reports.emplace_back(ReportOf(*peer));
     reported_[region].size_bytes = report.size_bytes;
     SplitIfLarge(report);
-    const Result<std::optional<Instruction>> instruction =
-        parts_.pd.Report(report, Deadline::After(parts_.runtime.clock.Now(), kPatience.Get()));
-    if (!instruction.ok()) {
-      reported_.erase(region);
-      continue;
-    }
-    // Replicas that are only just starting would count as lagging until the next idle report.
-    if (beat_ < kBeat && !report.pending.empty()) reported_[region].next = parts_.runtime.clock.Now() + kBusyBeat;
-    if (!*instruction) continue;
-    busy_ = true;
-    reported_.erase(region);  // What came of it is reported with the next beat.
-    Obey(**instruction);
+    key_bytes += report.region.begin.size() + report.region.end.size();
+    if (reporter_.batches() && !kReportsAtOnce.ReachedBy(reports.size()) && key_bytes < kReportedKeyBytesMax) continue;
+    if (!Send(std::exchange(reports, {}))) return;  // The others are still due after the next beat.
+    key_bytes = 0;
   }
+  if (!reports.empty()) Send(reports);
+}
+
+/// False if the placement driver did not answer. Suspends.
+bool StoreAgent::Send(std::span<const RegionReport> reports) {
+  ORRERY_PROBE(parts_.runtime.probes, "server.agent.reports_sent");
+  if (reports.size() > 1) ORRERY_PROBE(parts_.runtime.probes, "server.agent.reports_together");
+  const Result<StoreReporter::RegionOrders> orders =
+      reporter_.Report(reports, Deadline::After(parts_.runtime.clock.Now(), kPatience.Get()));
+  if (!orders.ok()) {
+    for (const RegionReport& report : reports) reported_.erase(report.region.id);
+    return false;
+  }
+  for (const RegionId region : orders->refused) reported_.erase(region);
+  for (const RegionReport& report : reports) {
+    const auto last = reported_.find(report.region.id);
+    if (last == reported_.end()) continue;  // It was refused, or is wanted again.
+    last->second.heard_by = orders->heard_by;
+    // Replicas that are only just starting would count as lagging until the next idle report.
+    if (beat_ < kBeat && !report.pending.empty()) last->second.next = parts_.runtime.clock.Now() + kBusyBeat;
+  }
+  for (const Instruction& instruction : orders->instructions) {
+    busy_ = true;
+    reported_.erase(instruction.region);  // What came of it is reported with the next beat.
+    Obey(instruction);
+  }
+  return true;
 }
 
 void StoreAgent::Obey(const Instruction& instruction) {

@@ -2,10 +2,13 @@
 
 #include <map>
 #include <set>
+#include <span>
+#include <vector>
 
 #include "client/pd_client.h"
 #include "raft/kv/known_time.h"
 #include "raft/region/store.h"
+#include "runtime/fiber/mutex.h"
 #include "runtime/fiber/task.h"
 #include "runtime/fiber/task_group.h"
 #include "server/store/disk_watch.h"
@@ -22,7 +25,8 @@ namespace orrery {
 
 /// A store's side of placement: registers it, reports it and the regions that it leads, creates the replicas that the
 /// placement driver names, and carries out what their leaders are told. What is told twice or late does nothing: each
-/// instruction names the epoch that it is meant for. Owned by the node; what it is given outlives it.
+/// instruction names the epoch that it is meant for. Regions are reported by a fiber of their own, so that thousands of
+/// them delay no heartbeat. Owned by the node; what it is given outlives it.
 class StoreAgent {
  public:
   struct Parts {
@@ -52,7 +56,8 @@ class StoreAgent {
     Term term;
     LogIndex applied;
     bool asleep = false;
-    Term heard_by;          ///< The placement driver's.
+    std::vector<PeerId> pending = {};
+    Term heard_by = {};     ///< The placement driver's; none until it has answered.
     Instant next;           ///< When to report again though nothing has changed, unless the region sleeps.
     uint64_t reclaims = 0;  ///< Engine::Reclaims when its size was last looked at.
     uint64_t size_bytes = 0;
@@ -66,7 +71,9 @@ class StoreAgent {
   void Found(const Region& region);
   void ReclaimDriver(const StoreOrders& orders);
   Result<bool> AskForDriver();
+  void RunReports();
   void ReportRegions();
+  bool Send(std::span<const RegionReport> reports);
   bool IsDue(const Peer& peer);
   bool HasShrunk(const Peer& peer, LastReport& last) const;
   RegionReport ReportOf(const Peer& peer) const;
@@ -80,16 +87,19 @@ class StoreAgent {
   Parts parts_;
   StoreReporter reporter_;
   OrphanRemover orphans_;
-  Term pd_term_;  ///< Of who has heard the last report of this store.
   std::map<RegionId, LastReport> reported_;
   std::set<RegionId> at_work_;  ///< What the jobs are about: one for a region at a time.
   /// Estimates of sizes in bytes that were too high, of regions that are smaller than what is split.
   std::map<RegionId, uint64_t> overestimated_;
   TaskGroup jobs_;     ///< Splits, and what else takes longer than a beat.
-  bool busy_ = false;  ///< A region was told to do something in this beat.
+  bool busy_ = false;  ///< A region was told to do something since the last beat.
   Status registration_{StatusCode::kUnavailable, "no response yet"};
   uint32_t refusals_ = 0;  ///< Registrations refused because the id or the address is taken.
   Duration beat_;          ///< Until the next heartbeat: short after a start, then growing.
+  uint64_t beats_ = 0;
+  uint64_t reported_beats_ = 0;  ///< The regions have been reported after so many.
+  Condition beats_changed_{"store agent: beats"};
+  Task reports_;
   Task loop_;
 };
 

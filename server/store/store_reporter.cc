@@ -4,6 +4,11 @@
 #include "server/store/version_gate.h"
 
 namespace orrery {
+namespace {
+
+constexpr uint32_t kRegionBatchesVersion = 4;
+
+}  // namespace
 
 Status StoreReporter::RegisterWithVersion(const Registration& store, uint32_t replicas, Deadline deadline) {
   clusterpb::RegisterStoreRequest request;
@@ -33,6 +38,13 @@ Status StoreReporter::Register(const Registration& store, uint32_t replicas, Dea
 }
 
 Result<StoreOrders> StoreReporter::Report(const StoreReport& report, Deadline deadline) {
+  ORRERY_ASSIGN_OR_RETURN(StoreOrders orders, ReportStore(report, deadline));
+  pd_term_ = orders.term;
+  pd_leader_ = pd_.believed_leader();
+  return orders;
+}
+
+Result<StoreOrders> StoreReporter::ReportStore(const StoreReport& report, Deadline deadline) {
   // Release 00001bd would average capacities with the zeros of its own stores.
   const StoreReport old_form{.life = report.life, .replicas = report.replicas, .leaders = report.leaders};
   if (config_.version_max == kFirstClusterVersion) return pd_.Report(old_form, deadline);
@@ -55,6 +67,51 @@ Result<StoreOrders> StoreReporter::Report(const StoreReport& report, Deadline de
   ORRERY_RETURN_IF_ERROR(answer.status());
   ORRERY_ASSIGN_OR_RETURN(const auto response, ParseClusterMessage<clusterpb::ReportStoreResponse>(*answer));
   return DecodePd<StoreOrders>(response.orders());
+}
+
+bool StoreReporter::batches() const {
+  return gate_.prepared_version() >= kRegionBatchesVersion;
+}
+
+Result<StoreReporter::RegionOrders> StoreReporter::Report(std::span<const RegionReport> reports, Deadline deadline) {
+  if (!batches()) return ReportSingly(reports, deadline);
+  Result<RegionOrders> orders = ReportTogether(reports, deadline);
+  // This store may be prepared for a version that the cluster has not reached.
+  return orders.code() == StatusCode::kVersionMismatch ? ReportSingly(reports, deadline) : orders;
+}
+
+Result<StoreReporter::RegionOrders> StoreReporter::ReportTogether(std::span<const RegionReport> reports,
+                                                                  Deadline deadline) {
+  clusterpb::ReportRegionsRequest request;
+  for (const RegionReport& report : reports) request.add_reports(EncodePd(report));
+  ORRERY_ASSIGN_OR_RETURN(const Bytes answer,
+                          pd_.Ask(ClusterMethod::kReportRegions, request.SerializeAsString(), deadline));
+  ORRERY_ASSIGN_OR_RETURN(const auto response, ParseClusterMessage<clusterpb::ReportRegionsResponse>(answer));
+  RegionOrders orders{.heard_by = Term(response.term())};
+  for (const std::string& bytes : response.instructions()) {
+    ORRERY_ASSIGN_OR_RETURN(std::optional<Instruction> instruction, DecodePd<std::optional<Instruction>>(bytes));
+    if (instruction) orders.instructions.push_back(*std::move(instruction));
+  }
+  for (const uint64_t region : response.refused()) orders.refused.emplace_back(region);
+  return orders;
+}
+
+/// These answers name no term. A process that has led in one term hears reports only in that one or in later ones.
+Result<StoreReporter::RegionOrders> StoreReporter::ReportSingly(std::span<const RegionReport> reports,
+                                                                Deadline deadline) {
+  RegionOrders orders{.heard_by = pd_term_};
+  const StoreId leader = pd_leader_;
+  for (const RegionReport& report : reports) {
+    Result<std::optional<Instruction>> instruction = pd_.Report(report, deadline);
+    if (instruction.code() == StatusCode::kConflict || instruction.code() == StatusCode::kInvalidArgument) {
+      orders.refused.push_back(report.region.id);
+      continue;
+    }
+    ORRERY_RETURN_IF_ERROR(instruction.status());
+    if (pd_.believed_leader() != leader) orders.heard_by = Term();
+    if (*instruction) orders.instructions.push_back(**std::move(instruction));
+  }
+  return orders;
 }
 
 }  // namespace orrery
