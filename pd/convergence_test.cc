@@ -202,6 +202,21 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("Convergence: a cluster in which replicas follow each other settles too, and then nothing moves") {
+  for (uint64_t seed = 0; seed < 4; ++seed) {
+    CAPTURE(seed);
+    const uint64_t stores = 12 + 4 * seed;
+    ModelCluster cluster(seed, {.stores = stores, .hosts = stores, .regions = 60});
+    cluster.Run(600, true);
+    if (seed % 2 == 1) cluster.Lose(StoreId(2));
+    REQUIRE(cluster.Settle(20'000));
+    CheckReplicas(cluster, stores);
+    const uint64_t ended = cluster.ended();
+    cluster.Run(1200, false);
+    CHECK(cluster.ended() == ended);
+  }
+}
+
 TEST_CASE("Convergence: the regions of a shard that is lost on one host leave it on the others too") {
   ModelCluster cluster(1, {.stores = 6, .hosts = 3, .regions = 12, .shards = true});
   REQUIRE(cluster.Settle(20'000));

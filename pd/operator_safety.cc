@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <vector>
 
 #include "runtime/base/assert.h"
 
@@ -53,6 +54,7 @@ class Rehearsal {
     const size_t lasting = Count([](const Seat& seat) { return seat.votes && !seat.is_gone; });
     const size_t learners = seats_.size() - voters;
     const size_t neighbors = VotersOnOneHost();
+    const Closeness closeness = ClosenessOfVoters();
     for (const Step& step : what.steps) {
       if (const std::string_view rule = Take(step, what); !rule.empty()) return rule;
       if (moves && !HasMajority()) return "the voters that answer stay a majority";
@@ -60,6 +62,9 @@ class Rehearsal {
     if (Voters() < std::min<size_t>(lasting, view_.replicas())) return "a region keeps its number of voters";
     if (Voters() > std::max<size_t>(voters, view_.replicas())) return "a region gets no voter too many";
     if (seats_.size() - Voters() > learners) return "a new learner becomes a voter";
+    // Replicas that follow to another shard stay on their hosts, whatever else their labels say.
+    const bool keeps_labels = what.purpose == Purpose::kBalance && !view_.index().topology().has_shards();
+    if (keeps_labels && ClosenessOfVoters() > closeness) return "labels come before balance";
     return VotersOnOneHost() > neighbors ? "no voter joins another one on its host" : "";
   }
 
@@ -104,6 +109,18 @@ class Rehearsal {
       if (!host.empty()) pairs += voters[host]++;
     }
     return pairs;
+  }
+
+  Closeness ClosenessOfVoters() const {
+    Closeness closeness{};
+    std::vector<const Location*> earlier;
+    for (const auto& [id, seat] : seats_) {
+      const Location* const location = view_.index().topology().Find(id);
+      if (!seat.votes || location == nullptr) continue;
+      for (const Location* other : earlier) AddPair(*location, *other, closeness);
+      earlier.push_back(location);
+    }
+    return closeness;
   }
 
   std::string_view Take(const Step& step, const Operator& what) {

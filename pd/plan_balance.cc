@@ -1,10 +1,12 @@
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <set>
 #include <utility>
 
 #include "pd/placement.h"
 #include "pd/rules.h"
+#include "pd/store_sets.h"
 
 namespace orrery {
 namespace {
@@ -42,6 +44,7 @@ class Balancer {
   Balancer(Outlook& outlook, std::set<StoreId>& balanced)
       : outlook_(outlook), balanced_(balanced), margin_(Margin(outlook)), moves_(MovesPerStore(outlook)) {
     for (const StoreOutlook& store : outlook.stores()) Enter(store);
+    if (StoreSets::AreUseful(outlook)) sets_.emplace(outlook);
   }
 
   /// False if it ran out of steps.
@@ -86,7 +89,9 @@ class Balancer {
       givers_.erase({-store->Fill(), store->life.store});
       receivers_[store->location.zone].erase({store->Fill(), store->life.store});
     }
-    outlook_.Add(ReplaceAll(outlook_, *move.report, move.replicas, Purpose::kBalance, "balance of space"));
+    Operator what = ReplaceAll(outlook_, *move.report, move.replicas, Purpose::kBalance, "balance of space");
+    if (sets_) sets_->Note(what);
+    outlook_.Add(std::move(what));
     for (const StoreOutlook* store : stores) Enter(*store);
   }
 
@@ -108,7 +113,8 @@ class Balancer {
       for (const auto& [fill, id] : zone) {
         const StoreOutlook& to = *outlook_.Find(id);
         if (!IsWorthwhile(from, to, 0, margin_) || (best && best->replicas.front().to->Fill() <= fill)) break;
-        const Choice choice = Choose(from, holdings, to);
+        Choice choice = Choose(from, holdings, to);
+        if (choice.move && sets_) choice = {.move = OnFewSets(*choice.move, from, to), .may_suit_another = true};
         if (choice.move) best = choice.move;
         if (choice.move || !choice.may_suit_another || outlook_.steps() >= limit) break;
       }
@@ -144,6 +150,23 @@ class Balancer {
     return choice;
   }
 
+  /// `found`, or a move between the same stores that leaves them with fewer peers. Nothing if that has to wait.
+  std::optional<Move> OnFewSets(Move found, const StoreOutlook& from, const StoreOutlook& to) const {
+    for (const RegionId region : sets_->RegionsToGive(from, to)) {
+      const RegionReport* report = FindMovable(region);
+      if (report == nullptr || !IsWorthwhile(from, to, outlook_.WeightOf(*report), margin_)) continue;
+      if (auto replicas = FindMoves(outlook_, *report, from.life.store, to)) {
+        found = {report, *std::move(replicas)};
+        break;
+      }
+    }
+    const auto gains = [&](const StoreOutlook& giver, const StoreOutlook& receiver) {
+      return IsWorthwhile(giver, receiver, outlook_.WeightOf(*found.report), margin_);
+    };
+    auto replicas = sets_->WithPeers(*found.report, found.replicas.front(), gains);
+    return replicas ? std::optional(Move{found.report, *std::move(replicas)}) : std::nullopt;
+  }
+
   /// nullptr if the region cannot move now, wherever to.
   const RegionReport* FindMovable(RegionId region) const {
     if (outlook_.IsBusy(region)) return nullptr;
@@ -157,6 +180,7 @@ class Balancer {
   std::set<StoreId>& balanced_;
   const double margin_;
   const uint32_t moves_;
+  std::optional<StoreSets> sets_;
   Ranking givers_;                                      // The fullest first.
   std::array<Ranking, Location::kZonesMax> receivers_;  // By zone, the emptiest first.
 };

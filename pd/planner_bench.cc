@@ -1,7 +1,9 @@
 // Runs the planner alone on a large cluster (pd/testing/large_cluster.h) until it has settled, then drains a store and
 // lets it settle again. Prints the CPU time of its rounds.
 //
-//   orrery_planner_bench [STORES [REGIONS]]
+//   orrery_planner_bench [STORES [REGIONS [USED]]]
+//
+// With USED, a multiple of 3, only the first so many stores hold regions at first.
 
 #include <fmt/core.h>
 
@@ -49,11 +51,12 @@ bool Settle(LargeCluster& cluster, const std::string& title) {
   fmt::print("  a round takes {:.4f} s of CPU (median), {:.4f} s (longest), {:.4f} s (settled)\n",
              rounds[rounds.size() / 2], rounds.back(), last);
   PrintSpread(cluster.view());
+  fmt::print("  a store has {:.1f} peers on average\n", cluster.MeanPeers());
   return rounds.size() < kRoundsMax && cluster.moves() > moves;
 }
 
-int Run(uint64_t stores, uint64_t regions) {
-  LargeCluster cluster(stores, regions);
+int Run(uint64_t stores, uint64_t regions, uint64_t used) {
+  LargeCluster cluster(stores, regions, used);
   if (!Settle(cluster, fmt::format("{} stores, {} regions", stores, regions)) || cluster.returns() > 0) return 1;
   // A drained replica may well go to a store that it once left.
   cluster.Drain(StoreId(1));
@@ -66,7 +69,10 @@ int Run(uint64_t stores, uint64_t regions) {
 int main(int argc, char** argv) {
   const uint64_t stores = argc > 1 ? std::strtoull(argv[1], nullptr, 10) : 1000;
   const uint64_t regions = argc > 2 ? std::strtoull(argv[2], nullptr, 10) : 1'000'000;
-  if (stores >= 6 && regions > 0) return orrery::Run(stores, regions);
-  fmt::print(stderr, "usage: orrery_planner_bench [STORES [REGIONS]], with at least 6 stores\n");
+  const uint64_t used = argc > 3 ? std::strtoull(argv[3], nullptr, 10) : 0;
+  if (stores >= 6 && regions > 0 && used < stores && used % 3 == 0) return orrery::Run(stores, regions, used);
+  fmt::print(stderr,
+             "usage: orrery_planner_bench [STORES [REGIONS [USED]]], with at least 6 stores, of which fewer, a "
+             "multiple of 3, are used at first\n");
   return 2;
 }

@@ -5,6 +5,8 @@
 #include <algorithm>
 
 #include "api/keys.h"
+#include "pd/coordinator.h"
+#include "pd/resolved_marks.h"
 #include "pd/testing/large_cluster.h"
 
 namespace orrery {
@@ -145,6 +147,103 @@ TEST_CASE("scale: small neighbours are found at the end of the keys, and then br
   REQUIRE(plan.start.size() == 1);
   CHECK(plan.start.front().steps.front().kind == Step::Kind::kMerge);
   CHECK(cluster.steps_max() < kRoundStepsMax);
+}
+
+TEST_CASE("scale: a cluster that grows from three stores keeps its regions on few sets of stores") {
+  for (const uint64_t stores : {24, 26}) {
+    CAPTURE(stores);
+    LargeCluster cluster(stores, 2'400, 3);
+    SettleWithin(cluster, 40);
+    CHECK(cluster.MeanPeers() <= (stores % 3 == 0 ? 3 : 8));  // Of the 16 or 17 in other zones.
+    for (uint64_t zone = 0; zone < 3; ++zone) CHECK(SpreadInZone(cluster.view(), zone) < 0.06);
+  }
+}
+
+TEST_CASE("scale: a drain ignores the sets of stores, and the store's return restores its set") {
+  LargeCluster cluster(24, 2'400, 3);
+  SettleWithin(cluster, 40);
+  const double peers = cluster.MeanPeers();
+  cluster.Drain(StoreId(4));
+  SettleWithin(cluster, 40);
+  CHECK(cluster.view().index().Of(StoreId(4)).replicas == 0);
+  CHECK(SpreadInZone(cluster.view(), 1) < 0.06);
+  CHECK(cluster.MeanPeers() > peers);
+  StoreRecord record = cluster.state().stores().at(StoreId(4));
+  record.state = StoreState::kUp;
+  cluster.Record(record);
+  SettleWithin(cluster, 40);
+  CHECK(cluster.MeanPeers() <= 4);
+}
+
+constexpr uint64_t kFullRegions = 100'000;
+
+/// What each store would report of the regions that it leads.
+std::map<StoreId, std::vector<const RegionReport*>> ReportsByStore(const ClusterView& view) {
+  std::map<StoreId, std::vector<const RegionReport*>> reports;
+  for (const auto& [id, report] : view.regions().by_id()) reports[report.Leader()->life.store].push_back(&report);
+  return reports;
+}
+
+void CheckTakeover(LargeCluster& cluster) {
+  Coordinator successor(cluster.state(), Instant());
+  uint64_t requests_max = 0;
+  uint64_t heard = 0;
+  for (const auto& [store, reports] : ReportsByStore(cluster.view())) {
+    requests_max = std::max(requests_max, (reports.size() + kRegionReportsMax - 1) / kRegionReportsMax);
+    for (const RegionReport* report : reports) heard += successor.HearRegion(*report, Instant()).ok() ? 1 : 0;
+  }
+  CHECK(requests_max <= 5);
+  CHECK(heard == kFullRegions);
+}
+
+/// Stores report two steps of the safe point, and the last one again. The regions' keys stand for transactional ones.
+void CheckGarbageReports(const ClusterView& view) {
+  const Bytes first = RowKey(KeyMode::kTransactional, Keyspace(), "");
+  const auto by_store = ReportsByStore(view);
+  ResolvedMarks marks;
+  for (const uint64_t mark : {1, 2, 2}) {
+    const Timestamp before = marks.Least();
+    for (const auto& [store, reports] : by_store) {
+      CHECK(marks.Least() == before);
+      const uint64_t steps = marks.steps();
+      for (const RegionReport* report : reports) {
+        const uint64_t place = report->region.id.value() - kFirstFreeId;
+        marks.Raise(place == 0 ? first : first + report->region.begin,
+                    place == kFullRegions - 1 ? Bytes() : first + report->region.end, Timestamp(mark));
+      }
+      CHECK(marks.steps() - steps <= 9 * reports.size());
+    }
+    CHECK(marks.Least() == Timestamp(mark));
+    CHECK(marks.by_key().ranges() == 2);
+  }
+}
+
+/// All other stores go on reporting until `lost` counts as down.
+void CheckRepairOf(LargeCluster& cluster, StoreId lost) {
+  cluster.Record(PdConfig{.down_after = seconds(20), .moves_per_store = 1000, .leader_moves = 1000});
+  for (const RegionId region : cluster.view().index().RegionsOn(lost)) {
+    ChangeRegion(cluster.view(), region, [lost](RegionReport& report) {
+      const std::vector<RegionMember>& members = report.region.members;
+      if (report.Leader()->life.store == lost) report.leader = members[members[0].life.store == lost ? 1 : 0].peer;
+    });
+  }
+  for (int second = 0; second <= 20; ++second) {
+    cluster.view().Advance(Instant() + seconds(second));
+    for (const auto& [id, store] : cluster.state().stores()) {
+      if (id != lost) REQUIRE(cluster.view().HearStore({.life = store.life}).ok());
+    }
+  }
+  SettleWithin(cluster, 40);
+  CHECK(cluster.view().index().Of(lost).replicas == 0);
+}
+
+TEST_CASE("scale: with 100 stores and 100,000 regions, no report and no round does work for every region") {
+  LargeCluster cluster(kScaleStores, kFullRegions);
+  SettleWithin(cluster, 40);
+  CHECK(cluster.NextPlan().steps < kFullRegions);
+  CheckTakeover(cluster);
+  CheckGarbageReports(cluster.view());
+  CheckRepairOf(cluster, StoreId(2));
 }
 
 }  // namespace

@@ -71,8 +71,10 @@ Operator ReplaceAll(const Outlook& outlook, const RegionReport& report, std::vec
     what.steps.push_back(Promote(move.to->life, move.leaving->life));
     what.steps.push_back(Remove(move.leaving->life));
   }
-  if (moves.size() > 1)
-    what.reason += "; its other replicas follow to shard " + std::to_string(moves[0].to->location.shard);
+  if (moves.size() == 1) return what;
+  what.reason += outlook.view().index().topology().has_shards()
+                     ? "; its other replicas follow to shard " + std::to_string(moves[0].to->location.shard)
+                     : "; other replicas follow to the peers of " + Name(first.store);
   return what;
 }
 

@@ -15,7 +15,7 @@ StoreLife FirstLifeOf(uint64_t store) {
 
 }  // namespace
 
-LargeCluster::LargeCluster(uint64_t stores, uint64_t regions) {
+LargeCluster::LargeCluster(uint64_t stores, uint64_t regions, uint64_t used) {
   // The largest limits, which make the rounds few and each as long as it can be.
   const PdConfig config{.moves_per_store = 1000, .leader_moves = 1000};
   PdCommand command{.decided_on = std::nullopt, .records = {ClusterFacts{.cluster = ClusterId(1)}, config}};
@@ -27,7 +27,7 @@ LargeCluster::LargeCluster(uint64_t stores, uint64_t regions) {
   state_.Apply(++applied_, command, [](ByteView, std::optional<ByteView>) {});
   view_.Learn(state_);
   Random draw(1);
-  const uint64_t used_per_zone = (stores - std::max(stores / 100, kZones)) / kZones;
+  const uint64_t used_per_zone = (used != 0 ? used : stores - std::max(stores / 100, kZones)) / kZones;
   for (uint64_t id = kFirstFreeId; id < kFirstFreeId + regions; ++id) {
     const PeerId leader(1 + draw.Below(kZones));
     RegionReport report{
@@ -53,6 +53,18 @@ void LargeCluster::Drain(StoreId store) {
   StoreRecord record = state_.stores().at(store);
   record.state = StoreState::kDraining;
   Record(std::move(record));
+}
+
+double LargeCluster::MeanPeers() const {
+  std::set<std::pair<StoreId, StoreId>> pairs;
+  for (const auto& [id, report] : view_.regions().by_id()) {
+    for (const RegionMember& a : report.region.members) {
+      for (const RegionMember& b : report.region.members) {
+        if (a.peer != b.peer) pairs.emplace(a.life.store, b.life.store);
+      }
+    }
+  }
+  return static_cast<double>(pairs.size()) / static_cast<double>(view_.index().stores().size());
 }
 
 Plan LargeCluster::NextPlan() {

@@ -11,8 +11,9 @@ namespace orrery::testing {
 /// zones. One in a hundred (at least three) is new and empty, and the regions hold 48 to 95 MiB. Never suspends.
 class LargeCluster {
  public:
-  /// Requires: at least 6 stores. Store n is in zone (n - 1) % 3.
-  LargeCluster(uint64_t stores, uint64_t regions);
+  /// Requires: at least 6 stores. Store n is in zone (n - 1) % 3. If `used` is not 0, only the first so many stores
+  /// hold regions; it is a multiple of 3.
+  LargeCluster(uint64_t stores, uint64_t regions, uint64_t used = 0);
 
   /// Applies a record to the placement driver's state, and lets the view learn of it.
   void Record(PdRecord record);
@@ -25,6 +26,10 @@ class LargeCluster {
   /// Whether the last round ended a whole search, of one or more rounds, that ordered nothing.
   bool is_settled() const { return is_settled_; }
 
+  /// With how many others a store shares regions, on average over those that have any.
+  double MeanPeers() const;
+
+  const PdState& state() const { return state_; }
   ClusterView& view() { return view_; }
   uint64_t moves() const { return moves_; }
   uint64_t transfers() const { return transfers_; }

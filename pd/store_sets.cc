@@ -1,0 +1,134 @@
+#include "pd/store_sets.h"
+
+#include <algorithm>
+#include <span>
+
+#include "pd/placement.h"
+
+namespace orrery {
+namespace {
+
+/// A cluster is large if it has more stores than this for each replica of a region.
+constexpr size_t kSmallClusterSets = 3;
+/// RegionsToGive names so many regions of each of so many leaders.
+constexpr size_t kLeadersAsked = 4;
+constexpr size_t kRegionsPerLeader = 4;
+
+using FollowedRegions = std::span<const std::pair<StoreId, RegionId>>;
+
+FollowedRegions RegionsFollowed(const Outlook& outlook, StoreId leader, StoreId follower) {
+  outlook.Spend(1);
+  const auto& followers = outlook.view().index().Of(leader).followers;
+  constexpr auto kStore = &FollowedRegions::value_type::first;
+  return {std::ranges::lower_bound(followers, follower, {}, kStore),
+          std::ranges::upper_bound(followers, follower, {}, kStore)};
+}
+
+/// Whether `to` stands no closer to any of `others` than `from` does. Then no order of the steps does harm either.
+bool StaysApart(const Outlook& outlook, const StoreOutlook& from, const StoreOutlook& to,
+                const std::vector<StoreId>& others) {
+  return !outlook.SharesHost(to, others) && std::ranges::all_of(others, [&](StoreId other) {
+    Closeness before{};
+    Closeness after{};
+    AddPair(from.location, outlook.Find(other)->location, before);
+    AddPair(to.location, outlook.Find(other)->location, after);
+    return after <= before;
+  });
+}
+
+}  // namespace
+
+bool StoreSets::AreUseful(const Outlook& outlook) {
+  const ClusterView& view = outlook.view();
+  return view.replicas() > 1 && outlook.stores().size() > kSmallClusterSets * view.replicas() &&
+         !view.index().topology().has_shards();
+}
+
+StoreSets::StoreSets(const Outlook& outlook) : outlook_(outlook) {
+  for (const auto& [region, course] : outlook.under_way()) Note(course.what);
+  for (const auto& [region, what] : outlook.made()) Note(what);
+}
+
+void StoreSets::Note(const Operator& what) {
+  for (const Step& a : what.steps) {
+    if (a.kind != Step::Kind::kAddLearner) continue;
+    for (const Step& b : what.steps) {
+      if (b.kind == Step::Kind::kAddLearner && a.store.store < b.store.store)
+        ++arriving_[{a.store.store, b.store.store}];
+    }
+  }
+}
+
+size_t StoreSets::Shared(StoreId a, StoreId b) const {
+  const auto arriving = arriving_.find(std::minmax(a, b));
+  return RegionsFollowed(outlook_, a, b).size() + RegionsFollowed(outlook_, b, a).size() +
+         (arriving == arriving_.end() ? 0 : arriving->second);
+}
+
+size_t StoreSets::SharedWithAll(const StoreOutlook& store, const std::vector<ReplicaMove>& moves) const {
+  size_t shared = 0;
+  for (const ReplicaMove& move : moves) shared += Shared(store.life.store, move.to->life.store);
+  return shared;
+}
+
+std::vector<RegionId> StoreSets::RegionsToGive(const StoreOutlook& from, const StoreOutlook& to) const {
+  struct Leader {
+    size_t shared_with_to;
+    FollowedRegions regions;
+  };
+  std::vector<Leader> leaders;
+  for (const StoreOutlook& store : outlook_.stores()) {
+    const FollowedRegions regions = RegionsFollowed(outlook_, store.life.store, from.life.store);
+    if (!regions.empty() && &store != &to) leaders.push_back({Shared(store.life.store, to.life.store), regions});
+  }
+  std::ranges::stable_sort(leaders, [](const Leader& a, const Leader& b) {
+    return std::pair(b.shared_with_to, a.regions.size()) < std::pair(a.shared_with_to, b.regions.size());
+  });
+  std::vector<RegionId> chosen;
+  for (const Leader& leader : std::span(leaders).first(std::min(leaders.size(), kLeadersAsked))) {
+    size_t taken = 0;
+    for (const auto& [follower, region] : leader.regions) {
+      outlook_.Spend(1);
+      if (outlook_.IsBusy(region)) continue;
+      chosen.push_back(region);
+      if (++taken == kRegionsPerLeader) break;
+    }
+  }
+  return chosen;
+}
+
+const StoreOutlook* StoreSets::PeerFor(const RegionReport& report, const StoreOutlook& from,
+                                       const std::vector<ReplicaMove>& moves, Gains gains) const {
+  std::vector<StoreId> others = VotersBut(report.region, report.region.MemberOn(from.life.store));
+  for (const ReplicaMove& move : moves) others.push_back(move.to->life.store);
+  const StoreOutlook* best = nullptr;
+  size_t best_shared = SharedWithAll(from, moves);
+  // A store that has no peers yet founds a set with others that have none.
+  const bool is_new_set = moves.front().to->replicas == 0;
+  outlook_.Spend(outlook_.stores().size());
+  for (const StoreOutlook& store : outlook_.stores()) {
+    if (!store.MayReceive() || store.is_low || !store.HasRoomFor(report) || !gains(from, store)) continue;
+    if (std::ranges::count(others, store.life.store) > 0) continue;
+    const size_t shared = SharedWithAll(store, moves);
+    const bool is_better = shared > best_shared || (best == nullptr && is_new_set && store.replicas == 0);
+    if (!is_better || !StaysApart(outlook_, from, store, others)) continue;
+    best = &store;
+    best_shared = shared;
+  }
+  return best;
+}
+
+std::optional<std::vector<ReplicaMove>> StoreSets::WithPeers(const RegionReport& report, ReplicaMove move,
+                                                             Gains gains) const {
+  std::vector<ReplicaMove> moves = {move};
+  for (const RegionMember& member : report.region.members) {
+    if (&member == move.leaving) continue;
+    const StoreOutlook* const to = PeerFor(report, *outlook_.Find(member.life.store), moves, gains);
+    if (to == nullptr) continue;
+    if (!MayTake(outlook_, report, *to)) return std::nullopt;
+    moves.push_back({&member, to});
+  }
+  return moves;
+}
+
+}  // namespace orrery
