@@ -42,7 +42,7 @@ struct Expectation {
 /// The simulated cluster, as drawn for this run.
 struct CapsuleCluster {
   uint32_t stores = 3;            ///< Founding members: stores 1 to `stores`. 1 to 9.
-  uint32_t spares = 0;            ///< Stores behind them that are up, but no members. 0 to 3.
+  uint32_t spares = 0;            ///< Stores behind them that are up, but no members. 0 to kSparesMax.
   bool clients_together = false;  ///< All clients of a workload run in one process (ClusterShape).
   bool placement = false;         ///< The placement driver founds and splits the regions (ClusterShape).
   bool tikv_clients = false;      ///< Clients speak TiKV's protocol (ClusterShape).

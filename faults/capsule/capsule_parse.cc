@@ -172,7 +172,7 @@ class CapsuleParser {
     reader.Require("stores");
     CapsuleCluster& cluster = capsule_.cluster;
     cluster.stores = reader.Number<uint32_t>("stores", cluster.stores, 1, 9);
-    cluster.spares = reader.Number<uint32_t>("spares", 0, 0, 3);
+    cluster.spares = reader.Number<uint32_t>("spares", 0, 0, kSparesMax);
     cluster.clients_together = reader.Flag("clients_together", false);
     cluster.placement = reader.Flag("placement", false);
     cluster.tikv_clients = reader.Flag("tikv_clients", false);

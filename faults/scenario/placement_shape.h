@@ -6,6 +6,10 @@
 
 namespace orrery::faults {
 
+/// The founders of a simulated cluster are the members of one Raft group, so they are at most nine. Further stores are
+/// its spares, on which a placement driver puts replicas as on any other.
+inline constexpr uint32_t kSparesMax = 200;
+
 /// How the placement driver of a simulated cluster is configured. Capsules that name none of it were recorded with the
 /// defaults.
 struct PlacementShape {

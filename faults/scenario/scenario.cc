@@ -7,6 +7,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "faults/scenario/placement_shape.h"
 #include "runtime/base/quote.h"
 #include "server/table_reader.h"
 
@@ -20,7 +21,8 @@ Status ReadCluster(TableReader& root, std::string_view file, Scenario& scenario)
   if (table == nullptr) return Status::Ok();
   TableReader reader(*table, file, "cluster.");
   std::tie(scenario.stores_low, scenario.stores_high) = reader.NumberRange<uint32_t>("stores", 3, 1, 9);
-  std::tie(scenario.spare_stores_low, scenario.spare_stores) = reader.NumberRange<uint32_t>("spare_stores", 0, 0, 3);
+  std::tie(scenario.spare_stores_low, scenario.spare_stores) =
+      reader.NumberRange<uint32_t>("spare_stores", 0, 0, kSparesMax);
   scenario.random_knobs = reader.Flag("random_knobs", scenario.random_knobs);
   scenario.other_sizes = reader.Flag("other_sizes", scenario.other_sizes);
   scenario.cold = reader.Flag("cold", scenario.cold);

@@ -75,7 +75,7 @@ struct Scenario {
   /// Some runs with `placement` have 1, 2, 4 or 5 replicas of each region instead of 3.
   bool other_replicas = false;
   uint32_t spare_stores_low = 0;          ///< Spare stores are drawn per seed from this up to `spare_stores`.
-  uint32_t spare_stores = 0;              ///< Started new, not yet members. 0 to 3.
+  uint32_t spare_stores = 0;              ///< Started new, not yet members. 0 to kSparesMax.
   Duration safety = seconds(60);          ///< How long faults and workloads run. 0 to 1 day.
   Duration liveness_limit = seconds(60);  ///< After healing, everything must have succeeded by then.
   uint64_t events_max = 50'000'000;       ///< More is "no progress".

@@ -84,6 +84,8 @@ TEST_CASE("Raft: a group is at rest once everybody has everything and the leader
   CHECK(lost.size() == 2);
   CHECK_FALSE(leader.IsAtRest());
   CHECK(group.node(2).raft().IsAtRest());
+  const PeerId both[] = {PeerId(2), PeerId(3)};
+  CHECK_FALSE(leader.IsAtRest(both));  // No majority would be left.
   for (uint32_t tick = 0; tick < group.options.heartbeat_ticks; ++tick) leader.Tick();
   group.Settle();
   CHECK(all_rest());

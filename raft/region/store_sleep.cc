@@ -53,8 +53,7 @@ void Store::TickContacts() {
   for (const StoreLife& store : due.silent) OnStoreChanged(store, WakeCause::kSilence);
   for (const StoreLife& store : due.long_silent) {
     const auto has_member_there = [&store](const auto& each) {
-      const RegionMember* member = each.second->region().MemberOn(store.store);
-      return member != nullptr && member->life == store;
+      return std::ranges::count(each.second->region().members, store, &RegionMember::life) > 0;
     };
     if (std::ranges::none_of(peers_, has_member_there)) contacts_.Forget(store);
   }

@@ -1,6 +1,6 @@
 # Stories about whole clusters, in the simulated world.
 orrery_library(orrery_cluster_fixture
-  SOURCES cluster_fixture.cc
+  SOURCES cluster_fixture.cc large_scene.cc
   LIBRARIES orrery_faults)
 set(libraries orrery_sim_rocks_hooks orrery_cluster_fixture orrery_coprocessor_testing orrery_grpc_test_client
   orrery_storage_testing)
@@ -31,8 +31,12 @@ orrery_test(orrery_cluster_feed_test SOURCES change_log_test.cc feed_cost_test.c
 orrery_test(orrery_cluster_backup_test SOURCES backup_test.cc LIBRARIES ${libraries})
 orrery_test(orrery_pd_cluster_test
   SOURCES tikv/etcd_cluster_test.cc tikv/pd_deposed_leader_test.cc tikv/pd_methods_test.cc tikv/raw_families_test.cc
-    tikv/version_gate_test.cc
+    tikv/version_gate_test.cc pd_scale_test.cc
   LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_cluster_fixture)
+orrery_program(orrery_large_cluster COMMAND
+  SOURCES large_cluster_main.cc
+  LIBRARIES orrery_sim_rocks_hooks orrery_cluster_fixture)
+add_test(NAME orrery_large_cluster_survives COMMAND orrery_large_cluster 12 96)
 orrery_test(orrery_interleavings_test
   SOURCES interleavings_test.cc
   LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_cluster_fixture orrery_grpc_test_client)

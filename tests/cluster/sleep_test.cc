@@ -120,18 +120,36 @@ TEST_CASE("Sleep: a leader that was started anew has forgotten that it leads") {
   CHECK(cluster.watch().violations().empty());
 }
 
-TEST_CASE("Sleep: a follower that comes back is told what it lacks, and nobody sleeps while it is away") {
+TEST_CASE("Sleep: a region sleeps while a follower is away, and tells it what it lacks when it comes back") {
   Cluster cluster({.tune = SleepSoon});
   REQUIRE(cluster.Initialise().ok());
-  cluster.PutMany(0, 20);
+  REQUIRE(cluster.Put("a", "1").ok());
   REQUIRE(FallsAsleep(cluster));
   const StoreId follower = AnotherThan(cluster.AwaitLeader());
   cluster.Crash(follower);
-  CHECK_FALSE(FallsAsleep(cluster, seconds(20)));
+  cluster.PutMany(0, 20);
+  REQUIRE(FallsAsleep(cluster));
+  CHECK_FALSE(FallsAsleep(cluster, seconds(150)));  // Nothing woke it, though its store reviews whom it watches.
+  CHECK(cluster.ProbeCount("region.sleep.without_member") == 1);
   cluster.Boot(follower);
   CHECK(FallsAsleep(cluster));
+  CHECK(cluster.ProbeCount("region.sleep.woken_by_return") == 1);
+  CHECK(cluster.ProbeCount("region.sleep.without_member") == 1);
   CHECK(cluster.AwaitEqual({k1, k2, k3}));
   CHECK(cluster.watch().violations().empty());
+}
+
+TEST_CASE("Sleep: a leader that loses its majority in its sleep steps down") {
+  Cluster cluster({.tune = SleepSoon});
+  REQUIRE(cluster.Initialise().ok());
+  REQUIRE(cluster.Put("a", "1").ok());
+  const StoreId leader = cluster.AwaitLeader();
+  const StoreId first = AnotherThan(leader);
+  cluster.Crash(first);
+  REQUIRE(FallsAsleep(cluster));
+  cluster.Crash(leader != k3 && first != k3 ? k3 : k2);
+  CHECK_FALSE(FallsAsleep(cluster, seconds(10)));
+  CHECK(cluster.StatusOf(leader)->role != PeerRole::kLeader);
 }
 
 TEST_CASE("Sleep: a sleeping leader that is cut off is replaced, and reads nothing by an old lease") {
