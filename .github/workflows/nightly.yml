@@ -26,6 +26,7 @@ jobs:
           - {debian: 12, name: sanitizers, stages: sanitizers, minutes: 180}
           - {debian: 12, name: mutants, stages: "regressions,mutants,shrinking", minutes: 180}
           - {debian: 12, name: mutation, stages: mutation, minutes: 90}
+          - {debian: 12, name: scale, stages: scale, minutes: 240}
           - {debian: 12, name: coverage, stages: coverage, minutes: 75}
           - {debian: 12, name: fuzzing, stages: fuzzing, minutes: 90}
           - {debian: 12, name: campaign, stages: campaign, minutes: 150}

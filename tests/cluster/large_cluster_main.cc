@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <functional>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -179,22 +180,19 @@ class LargeRun {
 };
 
 int RunLargeCluster(const std::vector<std::string_view>& words) {
-  const auto number = [&words](size_t at, uint64_t otherwise) {
-    return at < words.size() ? ParseDigits<uint64_t>(words[at]).value_or(0) : otherwise;
-  };
-  const uint64_t stores = number(0, 0);
-  const uint64_t regions = number(1, 0);
-  const uint64_t seed = number(2, 1);
-  if (words.size() > 3 || stores < 6 || stores > 1000 || regions == 0 || regions % (kSpreadPerStore * stores) != 0 ||
-      seed == 0) {
+  const uint64_t stores = words.size() < 2 ? 0 : ParseDigits<uint64_t>(words[0]).value_or(0);
+  const uint64_t regions = words.size() < 2 ? 0 : ParseDigits<uint64_t>(words[1]).value_or(0);
+  const std::optional<uint64_t> seed = ParseDigits<uint64_t>(words.size() < 3 ? "1" : words[2]);
+  if (words.size() > 3 || !seed || stores < 6 || stores > 1000 || regions == 0 ||
+      regions % (kSpreadPerStore * stores) != 0) {
     fmt::print(stderr,
-               "usage: orrery_large_cluster STORES REGIONS [SEED], with 6 to 1000 stores, a multiple of four times as "
-               "many regions, and a seed from 1 on\n");
+               "usage: orrery_large_cluster STORES REGIONS [SEED], with 6 to 1000 stores, and a multiple of four "
+               "times as many regions\n");
     return 2;
   }
-  LargeRun run(stores, regions, seed);
+  LargeRun run(stores, regions, *seed);
   const Status passed = run.Run();
-  if (!passed.ok()) fmt::print(stderr, "FAILED with seed {}: {}\n", seed, passed.ToString());
+  if (!passed.ok()) fmt::print(stderr, "FAILED with seed {}: {}\n", *seed, passed.ToString());
   return passed.ok() ? 0 : 1;
 }
 

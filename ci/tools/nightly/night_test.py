@@ -241,7 +241,7 @@ class ProjectStages(Nights):
 
     def test_the_default_night_runs_every_stage_and_uses_its_time(self):
         night = self.night(360, self.project(builds=900))
-        self.assertEqual(night.last_line(), "17 passed, 0 failed")
+        self.assertEqual(night.last_line(), "18 passed, 0 failed")
         self.assertGreater(night.spent(), 0.95 * night.budget)
 
     def test_the_workflow_s_jobs_run_every_stage_once_and_in_its_full_form(self):
@@ -252,7 +252,7 @@ class ProjectStages(Nights):
             self.assertEqual(night.count(PASSED), len(night.outcomes), only)
             given += self.given.items()
         self.assertCountEqual([name for name, _ in given], [stage.name for stage in self.project(0)])
-        for name in ("sanitizers", "benchmarks", "checkers", "mutation"):
+        for name in ("sanitizers", "benchmarks", "checkers", "mutation", "scale"):
             self.assertGreaterEqual(dict(given)[name], getattr(stages, f"FULL_{name.upper()}"), name)
 
 

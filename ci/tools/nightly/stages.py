@@ -29,6 +29,7 @@ FULL_SANITIZERS = 900
 FULL_BENCHMARKS = 900
 FULL_CHECKERS = 600
 FULL_MUTATION = 900
+FULL_SCALE = 3600
 
 
 def part_words(done: list[str], everything: Collection[str], kind: str) -> str:
@@ -199,6 +200,13 @@ def models(seconds: float, day: int) -> str:
     return part_words(done, names, "models")
 
 
+def scale(seconds: float, seed: int) -> str:
+    """A large simulated cluster loses a store, a zone and the leader of its placement driver."""
+    stores, regions = (50, 10000) if seconds >= FULL_SCALE else (15, 300)
+    return ("" if seconds >= FULL_SCALE else "short form, ") + run_logged(
+        [program("orrery_large_cluster"), stores, regions, seed], "scale.log")
+
+
 def coverage(seconds: float, seed: int) -> str:
     """A quarter of the time is kept for gcovr."""
     return run_logged(["./ci/coverage", "--seeds", 1000, "--first-seed", mix.first_seed(seed),
@@ -288,6 +296,7 @@ def stages(commit: str, day: int, seed: int, seeds: int) -> list[Stage]:
         Stage("clients", 600, 8, lambda turn: clients(turn.seconds, seed), build_clients),
         Stage("upgrade", 60, 1, lambda turn: rolling_upgrade(turn.seconds), lambda _: upgrade.build_releases()),
         Stage("benchmarks", 60, 10, lambda turn: benchmarks(turn.seconds, day), build_benchmarks),
+        Stage("scale", 90, 10, lambda turn: scale(turn.seconds, seed), lambda _: build("release", "orrery_large_cluster")),
         Stage("fuzzing", 50, 10, lambda turn: fuzzing(turn.seconds), lambda _: fuzz.build_targets("")),
         Stage("sanitizers", 90, 15, lambda turn: sanitizers(turn, day, seed), build_sanitizers),
         Stage("coverage", 300, 5, lambda turn: coverage(turn.seconds, seed), lambda _: build("coverage", "orrery-sim")),
