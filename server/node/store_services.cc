@@ -231,6 +231,7 @@ Transactions::Parts StoreServices::MakeTransactionParts(RegionsStarted) {
           .versions_kept = config_.placement.versions_kept,
           .versions = cleanup_.versions(),
           .logs_safe_points = [this] { return gate_.prepared_version() < kUnloggedSafePointClusterVersion; },
+          .lacks_space = [this] { return space_.IsAnyShort(); },
           .tikv_clients = config_.doors.contains(kPdDoor) || config_.doors.contains(kPdV2Door),
           .metrics = &metrics_,
           .access = data_.access(),

@@ -31,6 +31,8 @@ class SpaceWatch {
   void RegisterAt(RpcServer& server);
 
   SpaceLevel level() const { return level_; }
+  /// Whether this store is short of space, or one with which it shares a region.
+  bool IsAnyShort() const;
   /// Of the file system, with the reserve; nullopt if it is not known.
   std::optional<uint64_t> free_bytes() const { return free_bytes_; }
   uint64_t used_bytes() const { return used_bytes_; }
@@ -62,7 +64,6 @@ class SpaceWatch {
   void Note(StoreId store, Incarnation incarnation, SpaceLevel level);
   Bytes Notice() const;
   bool MayUseReserve(const Peer& peer, bool is_small) const;
-  bool IsAnyShort() const;
   /// nullopt if it does not answer.
   std::optional<SpaceLevel> LevelOf(const StoreLife& store) const;
   bool HasMajority(const Peer& peer, SpaceLevel below, bool with_self) const;

@@ -14,6 +14,7 @@
 #include "server/redis/cluster/door_name.h"
 #include "server/redis/data/layout.h"
 #include "server/store/txn/version_counts.h"
+#include "sim/disk/sim_disk.h"
 #include "storage/store_directory.h"
 #include "tests/cluster/cluster_fixture.h"
 #include "txn/mvcc/records.h"
@@ -51,6 +52,7 @@ struct CleanupScene {
                    if (config.store == StoreId(1)) config.doors[kRedisDoor] = "node1:6379";
                    config.redis_password.clear();
                    config.placement.plans = false;
+                   config.options.reserve_bytes = 8 << 20;
                    config.options.region.log_entries_max = 20;
                    config.options.region.log_entries_min = 5;
                    config.options.engine.block_cache_bytes = cache_bytes;
@@ -350,7 +352,7 @@ TEST_CASE("Timers: a broadcasting client hears of expired keys and fields, altho
       else r('hset', due(ms), 'a', 1, 'b', 2) r('hpexpire', due(ms), ms, 'fields', 1, 'a') end)") < seconds(2));
 }
 
-TEST_CASE("Old versions: a few cost a few rows each and wait, and a tenth of the rows go at once") {
+TEST_CASE("Old versions: a few cost a few rows each and wait, unless they are a tenth of the rows or space is short") {
   constexpr uint64_t kRows = 20'000;
   constexpr uint64_t kFew = kRows / 1000;
   CleanupScene scene(8 << 20, seconds(30));
@@ -375,6 +377,12 @@ TEST_CASE("Old versions: a few cost a few rows each and wait, and a tenth of the
   scene.Wait(seconds(80));
   CHECK(scene.Rows(ColumnFamily::kWrite) == versions);
   CHECK(read_rows() - before_many <= 50 * kRows / 10);
+
+  scene.Redis(kFew, "r('set', i * 100 .. ':0', 3)");
+  sim::SimDisk& disk = scene.cluster.world().DiskOf(NodeId(3));
+  disk.SetSize(disk.used_bytes() + (6 << 20));
+  scene.Wait(seconds(80));
+  CHECK(scene.Rows(ColumnFamily::kWrite) == versions);
 }
 
 TEST_CASE("Old versions: a search waits for a day at most, also across a split") {

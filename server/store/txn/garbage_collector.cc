@@ -87,7 +87,7 @@ void GarbageCollector::Run() {
       if (Status resolved = ResolveRegion(region, *led, orders->safe); !resolved.ok())
         failures.emplace(region, std::move(resolved));
     }
-    failures.merge(sweeper_.SweepRound(orders->removable));
+    failures.merge(sweeper_.SweepRound(orders->removable, parts_.lacks_space()));
     std::map<RegionId, std::string> blockers;
     for (const auto& [region, failure] : failures) {
       if (failure.code() == StatusCode::kCorruption) {

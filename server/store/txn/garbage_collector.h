@@ -34,6 +34,7 @@ class GarbageCollector {
     Store& store;
     VersionCounts& counts;
     std::function<bool()> logs_safe_points;  ///< Whether the cluster version requires it.
+    std::function<bool()> lacks_space;       ///< Then no garbage may wait.
   };
 
   explicit GarbageCollector(const Parts& parts);

@@ -63,7 +63,8 @@ Transactions::Transactions(const Parts& parts) {
                                            .retention = parts.versions_kept,
                                            .store = parts.store,
                                            .counts = parts.versions,
-                                           .logs_safe_points = parts.logs_safe_points});
+                                           .logs_safe_points = parts.logs_safe_points,
+                                           .lacks_space = parts.lacks_space});
   garbage_->Start();
   if (parts.metrics == nullptr) return;
   parts.metrics->Add([this](MetricsText& text) {

@@ -32,7 +32,8 @@ class Transactions {
     std::vector<StoreId> drivers;  ///< Whose processes hold the placement driver.
     Duration versions_kept;
     VersionCounts& versions;
-    std::function<bool()> logs_safe_points;  ///< As in GarbageCollector::Parts.
+    std::function<bool()> logs_safe_points;  ///< As in GarbageCollector::Parts, like the next.
+    std::function<bool()> lacks_space;
     bool tikv_clients = false;   ///< Whether this process offers the placement driver to transactional TiKV clients.
     Metrics* metrics = nullptr;  ///< Gets the metrics of garbage collection. May be null.
     const AccessControl* access = nullptr;    ///< Null: access control is off.

@@ -29,6 +29,7 @@ class RangeVersions {
   /// How many rows that stay the search may read now. It needs no payment once it has waited for one `retention` for
   /// each 4,096 rows of the range, or for a day.
   uint64_t Allowance(Instant now, Duration retention) const;
+  bool is_searching() const { return search_.has_value(); }
   /// Where the search goes on; empty: at the beginning. Requires: there is one.
   const Bytes& position() const { return search_->position; }
   /// Whether its reader has to count the versions above the removal point. Requires: there is a search.

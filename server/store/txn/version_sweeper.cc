@@ -30,7 +30,7 @@ std::vector<KeySpan> CountedKeysOf(const Store& store) {
   return replicas;
 }
 
-std::map<RegionId, Status> VersionSweeper::SweepRound(Timestamp removable) {
+std::map<RegionId, Status> VersionSweeper::SweepRound(Timestamp removable, bool is_urgent) {
   Runtime& runtime = leaders_.runtime();
   removable_ = std::max(removable_, removable);
   std::vector<RegionId> regions;
@@ -49,7 +49,7 @@ std::map<RegionId, Status> VersionSweeper::SweepRound(Timestamp removable) {
   std::rotate(regions.begin(), std::ranges::upper_bound(regions, last_), regions.end());
   rows_left_ = kKeptRowsPerRound;
   for (const RegionId region : regions) {
-    if (Status swept = Sweep(region); !swept.ok()) failures.emplace(region, std::move(swept));
+    if (Status swept = Sweep(region, is_urgent); !swept.ok()) failures.emplace(region, std::move(swept));
     last_ = region;
     if (rows_left_ == 0) return failures;
     YieldAfterWork();
@@ -66,14 +66,15 @@ std::pair<Peer*, RangeVersions*> VersionSweeper::Find(RegionId region) {
   return {versions == nullptr ? nullptr : peer, versions};
 }
 
-Status VersionSweeper::Sweep(RegionId region) {
+Status VersionSweeper::Sweep(RegionId region, bool is_urgent) {
   Runtime& runtime = leaders_.runtime();
   for (bool is_first = true; rows_left_ > 0; is_first = false) {
     const auto [peer, versions] = Find(region);
     if (peer == nullptr) break;
     // While it applies an entry in portions, the counts are ahead of its state.
     if (is_first && !peer->applies_in_portions()) versions->OnRemovable(removable_, runtime.clock.Now());
-    const uint64_t allowance = versions->Allowance(runtime.clock.Now(), counts_.retention());
+    if (!versions->is_searching()) break;
+    const uint64_t allowance = is_urgent ? UINT64_MAX : versions->Allowance(runtime.clock.Now(), counts_.retention());
     const bool leads = leaders_.Find(region).ok();
     if (allowance == 0 || (!leads && (versions->young() > 0 || versions->stuck_at == removable_))) break;
 

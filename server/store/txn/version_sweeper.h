@@ -26,13 +26,14 @@ class VersionSweeper {
       : store_(store), leaders_(leaders), counts_(counts), soon_(std::move(soon)) {}
 
   /// Versions up to `removable` may go. Reads a bounded number of rows that stay; the next round goes on from there.
+  /// If it `is_urgent`, searches do not wait for payment.
   /// Returns the regions that have failed, with errors of the engine and of txn::Commands. Suspends.
-  std::map<RegionId, Status> SweepRound(Timestamp removable);
+  std::map<RegionId, Status> SweepRound(Timestamp removable, bool is_urgent);
 
  private:
   /// Both null unless the replica can be read, and has a range of its own.
   std::pair<Peer*, RangeVersions*> Find(RegionId region);
-  Status Sweep(RegionId region);
+  Status Sweep(RegionId region, bool is_urgent);
   Status Remove(RegionId region, std::vector<Bytes> row_keys);
   /// For simulations: asserts that the count of the next region is not too low.
   void Audit();
