@@ -108,7 +108,8 @@ void RedisMonitor::CountError(std::string_view command, ByteView reply, bool is_
   constexpr size_t kKindsMax = 128;
   reply = reply.substr(reply.starts_with('-') ? 1 : 0, kKindBytesMax);
   const size_t length = reply.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-");
-  const Bytes kind(length != 0 && length != ByteView::npos && reply[length] == ' ' ? reply.substr(0, length) : "ERR");
+  const bool is_word = length == ByteView::npos ? reply.size() < kKindBytesMax : reply[length] == ' ';
+  const Bytes kind(is_word && length != 0 && !reply.empty() ? reply.substr(0, length) : "ERR");
   ++errors.total;
   if (errors.by_kind.size() < kKindsMax || errors.by_kind.contains(kind)) ++errors.by_kind[kind];
   if (command.empty()) return;
