@@ -191,7 +191,7 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: resolved marks, at each step th
     return marks;
   };
   KeyRangeMap<Timestamp>& own = transactions.garbage_->resolved_;
-  KeyRangeMap<Timestamp>& collected = transactions.driver_->resolved_;
+  KeyRangeMap<Timestamp>& collected = transactions.driver_->resolved_.marks_;
   CHECK(With(own, raised(own)) == "state-claimed/store-resolved");
   CHECK(With(collected, raised(collected)) == "state-claimed/pd-resolved");
   CHECK(With(transactions.driver_->removable_, unsafe) == "state-claimed/pd-removable");
