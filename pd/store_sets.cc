@@ -1,6 +1,7 @@
 #include "pd/store_sets.h"
 
 #include <algorithm>
+#include <set>
 #include <span>
 
 #include "pd/placement.h"
@@ -49,20 +50,30 @@ StoreSets::StoreSets(const Outlook& outlook) : outlook_(outlook) {
   for (const auto& [region, what] : outlook.made()) Note(what);
 }
 
+/// A region that is on its way is with old and new stores at once. It counts for the stores on which it will be.
 void StoreSets::Note(const Operator& what) {
-  for (const Step& a : what.steps) {
-    if (a.kind != Step::Kind::kAddLearner) continue;
-    for (const Step& b : what.steps) {
-      if (b.kind == Step::Kind::kAddLearner && a.store.store < b.store.store)
-        ++arriving_[{a.store.store, b.store.store}];
-    }
+  const RegionReport* const report = outlook_.view().regions().Find(what.region);
+  if (report == nullptr || report->Leader() == nullptr) return;
+  if (std::ranges::count(what.steps, Step::Kind::kAddLearner, &Step::kind) == 0) return;
+  const StoreId leader = report->Leader()->life.store;
+  std::set<StoreId> then;
+  for (const RegionMember& member : report->region.members) {
+    then.insert(member.life.store);
+    if (member.life.store != leader) --changes_[std::minmax(leader, member.life.store)];
+  }
+  for (const Step& step : what.steps) {
+    if (step.kind == Step::Kind::kAddLearner) then.insert(step.store.store);
+    if (step.kind == Step::Kind::kRemove) then.erase(step.store.store);
+  }
+  for (const StoreId a : then) {
+    for (auto b = then.upper_bound(a); b != then.end(); ++b) ++changes_[{a, *b}];
   }
 }
 
 size_t StoreSets::Shared(StoreId a, StoreId b) const {
-  const auto arriving = arriving_.find(std::minmax(a, b));
-  return RegionsFollowed(outlook_, a, b).size() + RegionsFollowed(outlook_, b, a).size() +
-         (arriving == arriving_.end() ? 0 : arriving->second);
+  const auto change = changes_.find(std::minmax(a, b));
+  const int64_t now = std::ssize(RegionsFollowed(outlook_, a, b)) + std::ssize(RegionsFollowed(outlook_, b, a));
+  return static_cast<size_t>(std::max<int64_t>(now + (change == changes_.end() ? 0 : change->second), 0));
 }
 
 size_t StoreSets::SharedWithAll(const StoreOutlook& store, const std::vector<ReplicaMove>& moves) const {

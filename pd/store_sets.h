@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <utility>
@@ -37,7 +38,7 @@ class StoreSets {
   std::optional<std::vector<ReplicaMove>> WithPeers(const RegionReport& report, ReplicaMove move, Gains gains) const;
 
  private:
-  /// Regions that one of them leads and the other follows, and those that are on their way to both.
+  /// Regions that one of them leads and the other follows, once the operators are finished.
   size_t Shared(StoreId a, StoreId b) const;
   size_t SharedWithAll(const StoreOutlook& store, const std::vector<ReplicaMove>& moves) const;
   /// Where the replica on `from` should go to be with `moves`; nullptr if it should stay.
@@ -45,7 +46,7 @@ class StoreSets {
                               const std::vector<ReplicaMove>& moves, Gains gains) const;
 
   const Outlook& outlook_;
-  std::map<std::pair<StoreId, StoreId>, size_t> arriving_;  ///< The smaller id first.
+  std::map<std::pair<StoreId, StoreId>, int64_t> changes_;  ///< Of Shared, by operators. The smaller id first.
 };
 
 }  // namespace orrery
