@@ -101,10 +101,15 @@ TEST_CASE("Feed: 1,000 idle regions cost feeds, caches and subscribers nothing w
       REQUIRE(visit.Ask(requests.at(i), Soon(host)).ok());
     }
     feed.emplace(host.transactions().regions(), host.rpc(), host.pd(), FeedOptions());
-    follow_for(host, seconds(8));
-    REQUIRE(visits[0].Ask({"GET", "k0777x"}, Soon(host)).ok());
   });
-  const uint64_t questions = SumOfMetric(cluster, "orrery_feed_questions_total");
+  // Each new leader is asked, so the placement driver must have spread them.
+  uint64_t questions = 0;
+  for (int wait = 0; wait == 0 || questions != SumOfMetric(cluster, "orrery_feed_questions_total"); ++wait) {
+    REQUIRE(wait < 100);
+    questions = SumOfMetric(cluster, "orrery_feed_questions_total");
+    run([&](ClientHost& host) { follow_for(host, seconds(8)); });
+  }
+  run([&](ClientHost& host) { REQUIRE(visits[0].Ask({"GET", "k0777x"}, Soon(host)).ok()); });
   const uint64_t scans = SumOfMetric(cluster, "orrery_feed_scans_total");
   CHECK(questions >= kFeeds * kRegions);
   // It lasts for more than two sweeps of the indexes.
@@ -116,7 +121,8 @@ TEST_CASE("Feed: 1,000 idle regions cost feeds, caches and subscribers nothing w
     }
   });
   const uint64_t asked = SumOfMetric(cluster, "orrery_feed_questions_total") - questions;
-  MESSAGE("questions for each write and feed: ", static_cast<double>(asked) / (kWrites * kFeeds));
+  MESSAGE("questions for each write and feed: ", static_cast<double>(asked) / (kWrites * kFeeds), ", after ",
+          questions);
   CHECK(asked <= 4 * kWrites * kFeeds);
   run([&](ClientHost& host) {
     REQUIRE(visits[3].Ask({"SET", "k0777x", "1"}, Soon(host)).ok());

@@ -100,7 +100,9 @@ struct FeedScene {
     const Timestamp now = Now();
     std::vector<FeedBatch> batches;
     Do([&](ClientHost& host) {
-      if (!running) running.emplace(host.transactions().regions(), host.rpc(), host.pd(), FeedOptions{.from = now});
+      if (!running)
+        running.emplace(host.transactions().regions(), host.rpc(), host.pd(),
+                        FeedOptions{.from = now, .idle_poll = milliseconds(100)});
       while (batches.empty() || batches.back().checkpoint < now) batches.push_back(running->Next(Soon(host)).value());
     });
     return TextOf(batches);
