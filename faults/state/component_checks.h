@@ -59,7 +59,9 @@ struct ClusterHistory {
   std::map<uint64_t, RestoreJob> restore_jobs;
   std::map<uint32_t, Watermarks> deleted_keyspaces;
   bool has_erased = false;
-  Timestamp resolved;  ///< The greatest mark that any store was seen to have.
+  /// The greatest mark that any store was seen to have; the second as of the previous look.
+  Timestamp resolved;
+  Timestamp resolved_before;
   Duration next_look_at_expiries{};
   StateLag expiry_lag;
   /// By region: the last version whose memory of writes was compared with the ledger.

@@ -7,6 +7,7 @@
 #include "faults/state/component_checks.h"
 #include "faults/state/lease_checks.h"
 #include "faults/state/read_cache_checks.h"
+#include "faults/trace/promise_ledger.h"
 #include "server/node/store_data.h"
 #include "sim/world.h"
 
@@ -41,10 +42,12 @@ class StateChecker::State {
 
   void Look(bool at_everything) {
     cluster_.next_timestamp_before = cluster_.next_timestamp;
+    cluster_.resolved_before = cluster_.resolved;
     // First, because a store that runs without an observer reports no change of its replicas.
     for (const auto& [store, process] : processes_) {
       if (world_.LoopBusyUntil(NodeIdOf(store)) != process.busy_until) NoteDriverLogOf(store);
     }
+    if (world_.events() > std::exchange(looked_at_event_, world_.events()) + 1) AssumeAdopted();
     const auto layers_of = [this](StoreId store) {
       return processes_.contains(store) ? LayersOfStore(store) : std::nullopt;
     };
@@ -63,6 +66,7 @@ class StateChecker::State {
         for (auto& [other, its] : processes_) its.has_news_of_followers = true;
       }
       PromiseLedger* const ledger = layers->data.store().parts().observer == nullptr ? nullptr : ledger_;
+      if (ledger == nullptr) AssumeAdopted();
       Check({store, *layers, rules_, cluster_, process.history, world_, ledger, layers_of}, process,
             at_everything || has_started);
     }
@@ -85,6 +89,11 @@ class StateChecker::State {
   std::optional<NodeLayers> LayersOfStore(StoreId store) {
     Node* const node = world_.NodeOf(NodeIdOf(store));
     return node == nullptr ? std::nullopt : LayersOf(*node);
+  }
+
+  /// Adopting a safe point leaves no trace in a log. Where nobody has looked, any leader may have adopted the latest.
+  void AssumeAdopted() {
+    if (ledger_ != nullptr) ledger_->OnSafePoint("", "", Timestamp(cluster_.logged.safe_point));
   }
 
   void NoteDriverLogOf(StoreId store) {
@@ -138,6 +147,7 @@ class StateChecker::State {
   StateRules rules_;
   PromiseLedger* ledger_;
   bool is_healed_ = false;
+  uint64_t looked_at_event_ = 0;
   ClusterHistory cluster_;
   std::map<StoreId, Process> processes_;
 };

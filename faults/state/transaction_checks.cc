@@ -77,8 +77,8 @@ void CheckResolved(const Inspection& at, const txn::Leaders& leaders, const Garb
 }
 
 void NoteAdopted(const Inspection& at, const txn::Led& led) {
-  if (at.ledger != nullptr)
-    at.ledger->OnSafePoint(led.leadership->region().begin, led.leadership->region().end, led.adopted);
+  const Region& region = led.leadership->region();
+  if (at.ledger != nullptr) at.ledger->OnSafePoint(region.begin, region.end, led.adopted);
 }
 
 /// A store adopts only a safe point that the placement driver has logged, and does so for all regions that it leads.
@@ -117,7 +117,7 @@ void NoteLeadership(const Inspection& at, RegionId region) {
   }
   const uint64_t version = led->second->leadership->region().epoch.version;
   if (std::exchange(known.version, version) == version && !is_new) return;
-  known.resolved = at.cluster.resolved;
+  known.resolved = at.cluster.resolved_before;
   NoteAdopted(at, *led->second);
   CheckLearnedSafePoint(at, region, known);
 }

@@ -429,8 +429,7 @@ TEST_CASE("Old versions: from cluster version 4 on, a safe point costs an idle r
   REQUIRE(scene.cluster.Finalize().ok());
   scene.Wait(seconds(30));
   CHECK(entries_in(seconds(30)) == 0);
-  CHECK(scene.Metric("orrery_gc_safe_point_age_seconds") < 15);
-  CHECK(scene.Metric("orrery_gc_backlog_seconds") < 10);
+  CHECK(scene.cluster.ProbeCount("server.garbage.safe_point_unlogged") >= 3 * 15);  // The safe point has moved on.
 }
 
 }  // namespace
