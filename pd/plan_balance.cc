@@ -49,7 +49,9 @@ class Balancer {
 
   /// False if it ran out of steps.
   bool Run() {
-    const uint64_t limit = outlook_.steps() + kStepsPerRule;
+    // It is the least urgent rule, and takes half its share in a round that is long already.
+    const bool is_late = outlook_.steps() > kStepsPerRule * 3 / 2;
+    const uint64_t limit = outlook_.steps() + (is_late ? kStepsPerRule / 2 : kStepsPerRule);
     while (!givers_.empty()) {
       if (outlook_.steps() >= limit) return false;
       const StoreOutlook& from = *outlook_.Find(givers_.begin()->second);

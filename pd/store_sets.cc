@@ -11,9 +11,9 @@ namespace {
 
 /// A cluster is large if it has more stores than this for each replica of a region.
 constexpr size_t kSmallClusterSets = 3;
-/// RegionsToGive names so many regions of each of so many leaders.
-constexpr size_t kLeadersAsked = 4;
-constexpr size_t kRegionsPerLeader = 4;
+/// RegionsToGive names so many regions of each of so many peers.
+constexpr size_t kPeersAsked = 4;
+constexpr size_t kRegionsPerPeer = 4;
 
 using FollowedRegions = std::span<const std::pair<StoreId, RegionId>>;
 
@@ -83,26 +83,33 @@ size_t StoreSets::SharedWithAll(const StoreOutlook& store, const std::vector<Rep
 }
 
 std::vector<RegionId> StoreSets::RegionsToGive(const StoreOutlook& from, const StoreOutlook& to) const {
-  struct Leader {
+  struct Partner {
     size_t shared_with_to;
-    FollowedRegions regions;
+    FollowedRegions followed;  ///< By `from`,
+    FollowedRegions led;       ///< and those that it leads.
+
+    size_t shared_with_from() const { return followed.size() + led.size(); }
   };
-  std::vector<Leader> leaders;
+  std::vector<Partner> peers;
   for (const StoreOutlook& store : outlook_.stores()) {
-    const FollowedRegions regions = RegionsFollowed(outlook_, store.life.store, from.life.store);
-    if (!regions.empty() && &store != &to) leaders.push_back({Shared(store.life.store, to.life.store), regions});
+    Partner peer{.shared_with_to = 0,
+                 .followed = RegionsFollowed(outlook_, store.life.store, from.life.store),
+                 .led = RegionsFollowed(outlook_, from.life.store, store.life.store)};
+    if (peer.shared_with_from() == 0 || &store == &to) continue;
+    peer.shared_with_to = Shared(store.life.store, to.life.store);
+    peers.push_back(peer);
   }
-  std::ranges::stable_sort(leaders, [](const Leader& a, const Leader& b) {
-    return std::pair(b.shared_with_to, a.regions.size()) < std::pair(a.shared_with_to, b.regions.size());
+  std::ranges::stable_sort(peers, [](const Partner& a, const Partner& b) {
+    return std::pair(b.shared_with_to, a.shared_with_from()) < std::pair(a.shared_with_to, b.shared_with_from());
   });
   std::vector<RegionId> chosen;
-  for (const Leader& leader : std::span(leaders).first(std::min(leaders.size(), kLeadersAsked))) {
-    size_t taken = 0;
-    for (const auto& [follower, region] : leader.regions) {
-      outlook_.Spend(1);
-      if (outlook_.IsBusy(region)) continue;
-      chosen.push_back(region);
-      if (++taken == kRegionsPerLeader) break;
+  for (const Partner& peer : std::span(peers).first(std::min(peers.size(), kPeersAsked))) {
+    const size_t enough = chosen.size() + kRegionsPerPeer;
+    for (const FollowedRegions regions : {peer.followed, peer.led}) {
+      for (auto each = regions.begin(); each != regions.end() && chosen.size() < enough; ++each) {
+        outlook_.Spend(1);
+        if (!outlook_.IsBusy(each->second)) chosen.push_back(each->second);
+      }
     }
   }
   return chosen;

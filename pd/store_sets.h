@@ -28,8 +28,8 @@ class StoreSets {
   /// The round has made this operator.
   void Note(const Operator& what);
 
-  /// A few regions that `from` follows, in the order in which it should give them to `to`: first those whose leader has
-  /// most in common with `to`, then those whose leader has least in common with `from`.
+  /// A few regions of `from`, in the order in which it should give them to `to`: first those with a store that has most
+  /// in common with `to`, then those with one that has least in common with `from`.
   std::vector<RegionId> RegionsToGive(const StoreOutlook& from, const StoreOutlook& to) const;
 
   /// That move, followed by those that bring other voters to the stores with which `move.to` shares regions, or else to
