@@ -4,6 +4,7 @@
 
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"
+#include "runtime/base/random.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/long_work.h"
@@ -72,7 +73,32 @@ std::optional<RegionSnapshot> TimerRunner::AwaitState(const std::vector<Bytes>& 
   }
 }
 
+/// While one of the keys is still due, the leader has probably not reached the others either. The sample varies, so
+/// that a key which stays does not keep their timers.
+Result<bool> TimerRunner::WaitForLeader(const RegionSnapshot& state, const std::vector<Bytes>& keys) {
+  CleanupPortion sample{.state = state};
+  const Bytes& sampled = keys[Hash64(keys.front(), task_.NowMs()) % keys.size()];
+  ORRERY_RETURN_IF_ERROR(task_.Read(SpanOfPrefix(sampled), sample).status());
+  read_rows_ += sample.rows;
+  const uint64_t now_ms = task_.NowMs();
+  if (sample.findings.empty() || !sample.findings[0].since_ms || sample.findings[0].due_ms > now_ms) return false;
+  for (const Bytes& key : keys) {
+    sample.findings[0].span = SpanOfPrefix(key);
+    task_.NoteAgain(sample.findings[0], now_ms, false);
+  }
+  return true;
+}
+
+bool TimerRunner::Leads(const RegionSnapshot& state) const {
+  const Peer* const peer = store_.Find(state.region().id);
+  return peer != nullptr && peer->is_leader();
+}
+
 Status TimerRunner::RemoveDue(const RegionSnapshot& state, const std::vector<Bytes>& keys) {
+  if (keys.size() > 1 && !Leads(state)) {
+    ORRERY_ASSIGN_OR_RETURN(const bool waits, WaitForLeader(state, keys));
+    if (waits) return Status::Ok();
+  }
   CleanupPortion portion{.state = state};
   for (const Bytes& key : keys) {
     ORRERY_RETURN_IF_ERROR(task_.Read(SpanOfPrefix(key), portion).status());
@@ -86,8 +112,7 @@ Status TimerRunner::RemoveDue(const RegionSnapshot& state, const std::vector<Byt
     if (finding.due_ms <= now_ms && state.CheckOpen(finding.span.begin).ok()) rows.push_back(finding.span.begin);
     task_.NoteAgain(finding, now_ms, false);
   }
-  const Peer* const peer = store_.Find(state.region().id);
-  if (rows.empty() || peer == nullptr || !peer->is_leader()) return Status::Ok();
+  if (rows.empty() || !Leads(state)) return Status::Ok();
   ORRERY_PROBE(runtime_.probes, "server.cleanup.timers");
   return task_.Remove(state, std::move(rows));
 }

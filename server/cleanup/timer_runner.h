@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <vector>
 
 #include "runtime/fiber/task.h"
@@ -29,6 +30,9 @@ class TimerRunner {
   void Visit(const std::vector<Bytes>& keys);
   /// Nothing if their replica cannot be read now.
   std::optional<RegionSnapshot> AwaitState(const std::vector<Bytes>& keys);
+  bool Leads(const RegionSnapshot& state) const;
+  /// For a follower. True if it has set the timers of `keys` again without reading them all.
+  Result<bool> WaitForLeader(const RegionSnapshot& state, const std::vector<Bytes>& keys);
   Status RemoveDue(const RegionSnapshot& state, const std::vector<Bytes>& keys);
 
   Runtime& runtime_;
