@@ -11,6 +11,7 @@ namespace orrery {
 namespace {
 
 constexpr size_t kRdbFooterBytes = 10;
+constexpr size_t kRdbStepBytes = size_t{64} << 10;
 // The first byte of a length or a string. Below these it holds 6 bits of a length, or begins one of 14.
 constexpr uint8_t kRdbLength32 = 0x80;
 constexpr uint8_t kRdbLength64 = 0x81;
@@ -18,9 +19,8 @@ constexpr uint8_t kRdbInteger8 = 0xc0;
 constexpr uint8_t kRdbCompressed = 0xc3;
 
 uint64_t ExtendRdbChecksum(uint64_t checksum, ByteView bytes) {
-  constexpr size_t kStepBytes = size_t{64} << 10;
-  for (size_t at = 0; at < bytes.size(); at += kStepBytes) {
-    const ByteView step = bytes.substr(at, kStepBytes);
+  for (size_t at = 0; at < bytes.size(); at += kRdbStepBytes) {
+    const ByteView step = bytes.substr(at, kRdbStepBytes);
     // The library inverts before and after, and Redis does not.
     checksum = ~crc64_jones_refl(~checksum, reinterpret_cast<const unsigned char*>(step.data()), step.size());
     YieldAfterWork(WorkOfBytes(step.size()));
@@ -143,9 +143,16 @@ Result<Bytes> RdbReader::String() {
   const uint8_t first = in_.Fixed8();
   if (first == kRdbCompressed) return CompressedString();
   const bool is_integer = first >= kRdbInteger8 && first < kRdbCompressed;
-  Bytes bytes = is_integer ? std::to_string(ReadSignedLittleEndian(in_, size_t{1} << (first - kRdbInteger8)))
-                           : Bytes(Raw(LengthAfter(first)));
-  YieldAfterWork(WorkOfBytes(bytes.size()));
+  Bytes bytes = is_integer ? std::to_string(ReadSignedLittleEndian(in_, size_t{1} << (first - kRdbInteger8))) : "";
+  const ByteView stored = is_integer ? ByteView() : Raw(LengthAfter(first));
+  // A string may have hundreds of megabytes, so it is charged for and copied in steps.
+  if (stored.size() > kRdbStepBytes) ORRERY_RETURN_IF_ERROR(transaction_->Hold(stored.size()));
+  bytes.reserve(stored.size());
+  for (size_t at = 0; at < stored.size(); at += kRdbStepBytes) {
+    bytes += stored.substr(at, kRdbStepBytes);
+    YieldAfterWork(WorkOfBytes(bytes.size() - at));
+  }
+  if (stored.empty()) YieldAfterWork();
   if (!ok()) return RedisBadPayload();
   return bytes;
 }
