@@ -272,6 +272,15 @@ RedisOutcome RedisCommandSession::Transact(RedisWork work, RespWriter& reply) {
   return outcome;
 }
 
+RedisOutcome RedisCommandSession::TransactWithRoom(RedisWork work, RespWriter& reply) {
+  RedisOutcome outcome{.status = {StatusCode::kClosed, "the client disconnected"}};
+  if (!client_->EndAnswer() || !client_->SendPart()) return outcome;
+  work.has_room = true;
+  work.outlet = nullptr;  // Others wait while it has the room, so it must not wait for its client.
+  client_->WithReplyRoom([&] { outcome = Transact(work, reply); });
+  return outcome;
+}
+
 std::optional<RedisOutcome> RedisCommandSession::RunElsewhere(const RedisWork& work, const RedisHome& home,
                                                               RespWriter& reply) {
   return ForwardRedisWork(service_, work, home, *this, reply);
@@ -375,22 +384,16 @@ bool RedisCommandSession::Execute(const Order& order, RespWriter& reply, bool la
   std::optional<Deadline> gives_up;
   RedisOutlet outlet(service_.runtime(), client_);
   RedisWork work{.kind = RedisWork::Kind::kAlone, .orders = {&order, 1}, .consumer = ConsumerFor(*order.command)};
+  if (choices_.replies == RedisReplies::kOn) work.outlet = &outlet;
   const RedisProgress& progress = work.progress;
   while (true) {
     reply.ReturnTo(begin);
     if (waiter) waiter->notified = false;
     RedisOutcome outcome{.verdict = RedisOutcome::Verdict::kLacksRoom};
-    work.has_room = false;
-    work.outlet = choices_.replies == RedisReplies::kOn ? &outlet : nullptr;
     if (!std::exchange(lacks_room, false)) outcome = Transact(work, reply);
     if (outcome.verdict == RedisOutcome::Verdict::kLacksRoom) {
       begin = 0;
-      work.has_room = true;
-      work.outlet = nullptr;  // Others wait while it has the room, so it must not wait for its client.
-      outcome = {.status = {StatusCode::kClosed, "the client disconnected"}};
-      if (client_->EndAnswer() && client_->SendPart()) {
-        client_->WithReplyRoom([&] { outcome = Transact(work, reply); });
-      }
+      outcome = TransactWithRoom(work, reply);
     }
     ORRERY_ASSERT(outcome.verdict == RedisOutcome::Verdict::kEnded);
     if (work.consumer != nullptr) work.consumer->EndPop(outcome.status);

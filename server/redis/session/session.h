@@ -61,6 +61,8 @@ class RedisCommandSession final : public RedisSession, private RedisListener, pr
   bool Execute(const Order& order, RespWriter& reply, bool lacks_room = false);
   /// Adds the client's context to `work`, executes it, and adopts the outcome. Suspends.
   RedisOutcome Transact(RedisWork work, RespWriter& reply);
+  /// The same, after it has sent and emptied the reply, and has waited until there is memory for a large one.
+  RedisOutcome TransactWithRoom(RedisWork work, RespWriter& reply);
   std::optional<RedisOutcome> RunElsewhere(const RedisWork& work, const RedisHome& home, RespWriter& reply) override;
   bool ReplyFits(const RedisWork& work) override;
   /// Counts the answer at `begin` if it is an error, and returns whether it is. `is_rejected`: the command has not run.
