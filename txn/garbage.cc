@@ -37,9 +37,13 @@ Result<KeyGarbage> GarbageOf(const RegionSnapshot& snapshot, const GarbageCursor
   KeyGarbage garbage{.rows = {}, .rest = at};
   for (const Version& version : versions) {
     // The newest change stays for now, even if it is a delete: it hides what is still below.
-    if (version.record.changes() && !std::exchange(garbage.rest->is_hidden, true)) continue;
+    if (version.record.changes() && !std::exchange(garbage.rest->is_hidden, true)) {
+      garbage.rest->is_deleted = version.record.kind == CommitKind::kDelete;
+      continue;
+    }
     RemoveVersion(at.row_key, version, garbage.rows);
   }
+  if (!next && !garbage.rest->is_deleted) return KeyGarbage{.rows = std::move(garbage.rows), .rest = std::nullopt};
   garbage.rest->from = next ? next->commit : Timestamp();
   garbage.rest->is_hidden &= next.has_value();  // Else the key is looked at once more, for that delete.
   return garbage;

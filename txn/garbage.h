@@ -44,7 +44,8 @@ struct GarbageCursor {
   Bytes row_key;
   /// Within a key that has more records than a portion: the newest one that is still to be looked at. Else zero.
   Timestamp from;
-  bool is_hidden = false;  ///< Whether a put or delete above `from` hides the rest from all readers.
+  bool is_hidden = false;   ///< Whether a put or delete above `from` hides the rest from all readers.
+  bool is_deleted = false;  ///< Whether that is a delete, which has to go last.
 };
 
 /// Removes a portion of the versions of `row_keys` up to the region's removal point. They are in order, and begin with

@@ -57,6 +57,7 @@ void RangeVersions::OnRemovable(Timestamp removable, Instant now) {
   for (; !young_.empty() && young_.front().newest <= removable; young_.erase(young_.begin())) {
     FallDue(now, young_.front().count * kRowsPerVersion);
   }
+  if (search_ && search_->position.empty()) due_since_.reset();  // It has read nothing yet, so it will meet them.
   if (!is_unknown_ && (search_ || !due_since_)) return;
   search_ = Search{.since = due_since_.value_or(now), .recounts = std::exchange(is_unknown_, false)};
   due_since_.reset();
