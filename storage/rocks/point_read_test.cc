@@ -186,6 +186,7 @@ TEST_CASE("Point reads: the loop counts what it reads as work, and leaves long r
     REQUIRE(engine.Flush().ok());
 
     CHECK_FALSE(engine.TryGet(ColumnFamily::kData, "large").has_value());  // Its file is not open yet.
+    CHECK(engine.Get(ColumnFamily::kData, "large").value() == large);
     CHECK(engine.Get(ColumnFamily::kData, "huge").value() == huge);
     CHECK_FALSE(engine.TryGet(ColumnFamily::kData, "huge").has_value());
     const size_t work = CountedWork();
