@@ -152,17 +152,20 @@ TEST_CASE("Write budgets: logs are cut before a checkpoint moves their entries i
   EngineOptions engine;
   SUBCASE("space is reclaimed") {
     engine.reclaim_after = seconds(12);
+    engine.wal_bytes_max = 64 << 20;  // Its segments end within a period, and it never fills.
   }
   SUBCASE("the journal fills") {
     engine.write_buffer_bytes = 1 << 20;
     engine.wal_bytes_max = 8 << 20;
   }
   BudgetScene scene(engine);
+  uint64_t spilled = 0;
+  uint64_t checkpoints = 0;
   scene.Tell([&] {
     scene.SplitInto(kRegions);
     scene.Sleep(seconds(25));
-    const uint64_t spilled = scene.Sum("journal_spilled_rows");
-    const uint64_t checkpoints = scene.cluster.ProbeCount("storage.journal.checkpoint");
+    spilled = scene.Sum("journal_spilled_rows");
+    checkpoints = scene.cluster.ProbeCount("storage.journal.checkpoint");
     scene.Together(kRegions, [&](size_t region) {
       scene.Sleep(milliseconds(5) * region);
       for (uint64_t i = 0; i < kRounds; ++i, scene.Sleep(milliseconds(100))) {
@@ -170,9 +173,12 @@ TEST_CASE("Write budgets: logs are cut before a checkpoint moves their entries i
       }
     });
     scene.Sleep(seconds(13));
-    CHECK(scene.cluster.ProbeCount("storage.journal.checkpoint") - checkpoints >= 3 * 2);
-    CHECK(scene.Sum("journal_spilled_rows") - spilled <= 3 * kRegions * kRounds / 10);  // Of three stores.
+    checkpoints = scene.cluster.ProbeCount("storage.journal.checkpoint") - checkpoints;
+    spilled = scene.Sum("journal_spilled_rows") - spilled;
   });
+  // Of three stores.
+  CHECK(checkpoints >= 3 * 2);
+  CHECK(spilled <= 3 * kRegions * kRounds / 10);
 }
 
 TEST_CASE("Write budgets: a leader reads no old entry on its loop for a follower that returns") {
