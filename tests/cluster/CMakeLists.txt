@@ -23,7 +23,7 @@ orrery_test(orrery_tikv_test
     tikv/call_forwarding_test.cc tikv/timestamp_forwarding_test.cc
   LIBRARIES ${libraries})
 orrery_test(orrery_redis_leader_test SOURCES redis_executor_test.cc redis_leader_test.cc LIBRARIES ${libraries})
-foreach(name IN ITEMS access audit cleanup cluster_page damage half_broken leader_address operations pd_leader redis_spread
+foreach(name IN ITEMS access audit cleanup cluster_page damage half_broken leader_address operations pd_leader
     redis_storage revocation space stall time)
   orrery_test(orrery_${name}_test SOURCES ${name}_test.cc LIBRARIES ${libraries})
 endforeach()
@@ -41,5 +41,5 @@ orrery_test(orrery_interleavings_test
   SOURCES interleavings_test.cc
   LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_cluster_fixture orrery_grpc_test_client)
 orrery_test(orrery_redis_allocations_test
-  SOURCES redis_allocations_test.cc write_budgets_test.cc
+  SOURCES redis_allocations_test.cc redis_spread_test.cc write_budgets_test.cc
   LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_cluster_fixture)
