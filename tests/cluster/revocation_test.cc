@@ -17,7 +17,6 @@
 #include "server/store/access/method_rules.h"
 #include "tests/cluster/secured_scene.h"
 #include "txn/coprocessor/dag.h"
-#include "workloads/access/tenants.h"
 
 namespace orrery::revocation_test {
 namespace {
@@ -501,7 +500,7 @@ TEST_CASE("Revocation: a cache is emptied when a password changes, at the next l
       accesspb::PasswordHash& hash = *change.mutable_password();
       hash.set_salt("salt of " + password);
       hash.set_iterations(2);
-      hash.set_key(SimulatedPasswordKey(password, hash.salt(), hash.iterations()));
+      hash.set_key("unused key");  // The scene derives this from every password.
       stage.scene.Apply(change);
     };
     stage.Grant(false);
