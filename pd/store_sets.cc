@@ -139,12 +139,16 @@ const StoreOutlook* StoreSets::PeerFor(const RegionReport& report, const StoreOu
 std::optional<std::vector<ReplicaMove>> StoreSets::WithPeers(const RegionReport& report, ReplicaMove move,
                                                              Gains gains) const {
   std::vector<ReplicaMove> moves = {move};
-  for (const RegionMember& member : report.region.members) {
-    if (&member == move.leaving) continue;
-    const StoreOutlook* const to = PeerFor(report, *outlook_.Find(member.life.store), moves, gains);
-    if (to == nullptr) continue;
-    if (!MayTake(outlook_, report, *to)) return std::nullopt;
-    moves.push_back({&member, to});
+  // Two followers are known as peers only through their leader, so each move may show another one its way.
+  for (size_t known = 0; known < moves.size();) {
+    known = moves.size();
+    for (const RegionMember& member : report.region.members) {
+      if (std::ranges::count(moves, &member, &ReplicaMove::leaving) > 0) continue;
+      const StoreOutlook* const to = PeerFor(report, *outlook_.Find(member.life.store), moves, gains);
+      if (to == nullptr) continue;
+      if (!MayTake(outlook_, report, *to)) return std::nullopt;
+      moves.push_back({&member, to});
+    }
   }
   return moves;
 }

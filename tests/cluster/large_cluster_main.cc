@@ -107,6 +107,7 @@ class LargeRun {
     fmt::print("the cluster grows\n");
     ORRERY_RETURN_IF_ERROR(scene_.Found());
     ORRERY_RETURN_IF_ERROR(scene_.Set({{"moves_per_store", "16"}, {"leader_moves", "200"}}));
+    ORRERY_RETURN_IF_ERROR(AwaitSettled());  // The founders may share a zone, and repairs ignore sets of stores.
     ORRERY_RETURN_IF_ERROR(scene_.SplitInto(kSpreadPerStore * stores_));
     ORRERY_RETURN_IF_ERROR(AwaitSettled());
     ORRERY_RETURN_IF_ERROR(scene_.SplitInto(regions_));
