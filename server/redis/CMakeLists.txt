@@ -56,6 +56,7 @@ orrery_test(orrery_redis_test
   SOURCES
     cluster/forwarder_test.cc cluster/relay_test.cc
     commands/arguments_test.cc commands/collections/sorted_set_test.cc commands/geo/geometry_test.cc data/layout_test.cc
+    data/prefix_index_test.cc
     data/publisher_order_test.cc testing/collections_test.cc testing/redis_fixture.cc testing/redis_node_test.cc testing/redis_test.cc
     testing/storage_errors_test.cc testing/value_size_test.cc
   LIBRARIES ${test_libraries})

@@ -46,6 +46,8 @@ RedisTrackingMode* RedisTracking::ModeOf(uint64_t client) {
 
 void RedisTracking::Start(uint64_t client, RedisTrackingMode mode) {
   if (const RedisTrackingMode* before = ModeOf(client)) mode.rights = before->rights;
+  Stop(client);
+  for (const Bytes& prefix : mode.prefixes) prefixes_.Add(prefix, client);
   auto& modes = mode.broadcasts ? broadcasting_ : reading_;
   modes[client] = std::move(mode);
   ReviewRights(client);
@@ -53,7 +55,9 @@ void RedisTracking::Start(uint64_t client, RedisTrackingMode mode) {
 
 /// Its number stays in the entries until they go.
 void RedisTracking::Stop(uint64_t client) {
-  broadcasting_.erase(client);
+  if (const auto stopped = broadcasting_.extract(client)) {
+    for (const Bytes& prefix : stopped.mapped().prefixes) prefixes_.Remove(prefix, client);
+  }
   reading_.erase(client);
 }
 
@@ -113,10 +117,12 @@ void RedisTracking::OnChange(const Bytes& place, Timestamp commit) {
     if (at->second.lookups > 0 || commit > at->second.read_at) Invalidate(place);
   }
   if (broadcasting_.empty()) return;
-  const Bytes key = KeyAtPlace(place);
-  ForEachClient(broadcasting_, [&](uint64_t client) {
-    if (IsBroadcast(broadcasting_.at(client), key) && MayRead(client, place)) Send(client, &place);
-  });
+  const RedisPrefixIndex::Found found = prefixes_.Find(KeyAtPlace(place));
+  YieldAfterWork(found.steps);
+  for (const uint64_t client : found.clients) {
+    if (MayRead(client, place)) Send(client, &place);
+    YieldAfterWork();
+  }
 }
 
 void RedisTracking::OnTime(uint64_t now_ms) {

@@ -7,6 +7,7 @@
 
 #include "api/timestamp.h"
 #include "runtime/base/bytes.h"
+#include "server/redis/data/prefix_index.h"
 
 namespace orrery {
 
@@ -79,6 +80,7 @@ class RedisTracking {
   const RedisShared& shared_;
   std::map<uint64_t, RedisTrackingMode> reading_;  ///< The clients without BCAST.
   std::map<uint64_t, RedisTrackingMode> broadcasting_;
+  RedisPrefixIndex prefixes_;  ///< Of those.
   std::map<Bytes, Entry> entries_;
   std::set<std::pair<uint64_t, Bytes>> expiries_;
   size_t bytes_ = 0;
