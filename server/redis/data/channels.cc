@@ -1,5 +1,8 @@
 #include "server/redis/data/channels.h"
 
+#include <algorithm>
+
+#include "runtime/base/span_set.h"
 #include "server/redis/data/glob.h"
 #include "server/redis/data/large_containers.h"
 
@@ -38,6 +41,13 @@ std::vector<Bytes> RedisChannels::PatternsMatching(const RedisMessage& message) 
   for (auto next = patterns.begin(); message.topic == RedisTopic::kChannel && next != patterns.end();) {
     const Bytes pattern = next->first;
     YieldAfterWork(WorkOfBytes(pattern.size()));
+    const ByteView literal = ByteView(pattern).substr(0, pattern.find_first_of("*?[\\"));
+    if (const auto differs = std::ranges::mismatch(literal, message.channel).in1; differs != literal.end()) {
+      // No other pattern that begins with these bytes matches either.
+      const Bytes behind = SpanOfPrefix(ByteView(literal.begin(), differs + 1)).end;
+      next = behind.empty() ? patterns.end() : patterns.lower_bound(behind);
+      continue;
+    }
     if (MatchesGlob(pattern, message.channel)) PushInSlices(matching, pattern);
     next = patterns.upper_bound(pattern);
   }

@@ -6,6 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "runtime/fiber/long_work.h"
+#include "server/redis/data/channels.h"
+
 namespace orrery {
 namespace {
 
@@ -39,6 +42,22 @@ TEST_CASE("RedisPrefixIndex: 25,000 listeners to other keys cost a change nothin
   const RedisPrefixIndex::Found found = index.Find("user:7000:name");
   CHECK(found.clients == std::vector<uint64_t>{14'001, 14'000});
   CHECK(found.steps <= 2 + ByteView("user:7000:").size());
+}
+
+TEST_CASE("RedisChannels: 25,000 patterns that begin otherwise cost a message nothing") {
+  struct Deaf final : RedisListener {
+    void Hear(const RedisMessage&, const Bytes*) override {}
+  } listener;
+  RedisChannels channels;
+  for (int i = 0; i < 25'000; ++i) channels.Join(RedisTopic::kPattern, "user:" + std::to_string(i) + ":*", 1, listener);
+  for (const char* pattern :
+       {"*", "user:?000:*", "user:7000:name", "user:[7]*", "\\user*", "user:7000:name2", "\xff*"}) {
+    channels.Join(RedisTopic::kPattern, pattern, 1, listener);
+  }
+  const size_t before = CountedWork();
+  CHECK(channels.CountReceivers({.channel = "user:7000:name"}) == 6);
+  CHECK(CountedWork() > before);
+  CHECK(CountedWork() - before < 250);
 }
 
 }  // namespace
