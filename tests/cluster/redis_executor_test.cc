@@ -140,6 +140,32 @@ TEST_CASE("Redis executor: the keys that a script has really read are tracked, a
   });
 }
 
+TEST_CASE("Redis executor: a choice of what to cache holds from where it runs, and ends as in Redis") {
+  const RedisWords opt_in = {"CLIENT", "TRACKING", "ON", "OPTIN"};
+  const RedisWords opt_out = {"CLIENT", "TRACKING", "ON", "OPTOUT"};
+  const RedisWords no = {"CLIENT", "CACHING", "NO"};
+  const std::vector<RedisCommands> reads = {
+      {opt_in, {"MULTI"}, {"CLIENT", "CACHING", "YES"}, {"GET", "k"}, {"EXEC"}},
+      {opt_out, {"MULTI"}, no, {"GET", "x"}, {"EXEC"}, {"GET", "k"}},
+      {{"MULTI"}, {"CLIENT", "TRACKING", "ON"}, {"GET", "k"}, {"EXEC"}},
+      {opt_out, no, {"NO-SUCH-COMMAND"}, {"GET", "k"}},
+      {opt_out, no, {"GET"}, {"GET", "k"}},
+  };
+  LeaderScene scene;
+  Finalize(scene);
+  scene.Tell([&] {
+    for (size_t i = 0; i < reads.size(); ++i) {
+      CAPTURE(i);
+      RedisVisit cached = scene.Connect(scene.follower);
+      scene.Ask(cached, {{"HELLO", "3"}});
+      CHECK(InvalidatedBy(scene, cached, reads[i]).empty());
+      scene.Ask(scene.leader, {"INCR", "k"});
+      scene.Sleep(seconds(2));
+      CHECK(InvalidatedBy(scene, cached, {{"PING"}}) == std::vector<std::string>{"[invalidate [k]]"});
+    }
+  });
+}
+
 TEST_CASE("Redis executor: a write between a script's read and the registration of its key is announced") {
   LeaderScene scene;
   Finalize(scene);

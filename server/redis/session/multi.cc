@@ -2,6 +2,7 @@
 #include <tuple>
 #include <utility>
 
+#include "server/redis/commands/arguments.h"
 #include "server/redis/data/access.h"
 #include "server/redis/session/service.h"
 #include "server/redis/session/session.h"
@@ -42,6 +43,10 @@ void RedisCommandSession::Queue(Order order, RespWriter& reply) {
     kept_.Set(watched_bytes_).IgnoreError();  // It shrinks.
     return reply.Error(room.message());
   }
+  // What it chooses is not known before EXEC, and a needless invalidation does no harm.
+  queued_->may_track |=
+      order.command->name == "client" && (IsWord(order.words[1], "TRACKING") || IsWord(order.words[1], "CACHING"));
+  order.is_tracked |= queued_->may_track;
   if (!queued_->broken) PushInSlices(queued_->orders, std::move(order));
   reply.Simple("QUEUED");
 }
@@ -133,8 +138,12 @@ bool RedisCommandSession::Exec(const Order&, RespWriter& reply) {
     return true;
   }
   const size_t begin = reply.size();
-  const Status status =
-      Transact({.kind = RedisWork::Kind::kQueued, .orders = queued_->orders, .watched = &watched_}, reply).status;
+  const RedisWork work{.kind = RedisWork::Kind::kQueued,
+                       .orders = queued_->orders,
+                       .watched = &watched_,
+                       .lists_keys = queued_->may_track};
+  const Status status = Transact(work, reply).status;
+  EndCachingChoice();
   Forget();
   if (!status.ok()) {
     reply.ReturnTo(begin);

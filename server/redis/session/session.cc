@@ -247,18 +247,18 @@ RedisOutcome RedisCommandSession::Transact(RedisWork work, RespWriter& reply) {
   work.choices = choices_;
   work.stamp = stamp_;
   work.client_name = peer_->address;
-  work.lists_keys = shared_.tracking.ModeOf(number_) != nullptr;
+  const bool tracks = shared_.tracking.ModeOf(number_) != nullptr;
+  work.lists_keys |= tracks;
   work.client = number_;
   work.arrived = arrived_;
   std::vector<Bytes> declared;
   const TrashOnExit free_declared(trash_, declared);
-  if (work.lists_keys) {
-    peer_->protocol = reply.protocol();
-    declared = TrackDeclared(work);
-  }
+  peer_->protocol = reply.protocol();
+  if (tracks) declared = TrackDeclared(work);
   RedisOutcome outcome = ExecuteRedisWork(service_, work, *this, reply);
   if (outcome.choices) choices_ = *std::move(outcome.choices);
   if (work.lists_keys) {
+    peer_->protocol = reply.protocol();  // HELLO may be among the commands.
     shared_.tracking.ReviewRights(number_);
     TrackUsed(outcome.keys, declared);
   }
@@ -302,6 +302,7 @@ bool RedisCommandSession::Answer(RespCommand words, RespWriter& reply) {
   const RedisCommand* command = Check(words, reply);
   if (command == nullptr) {
     if (queued_) queued_->broken = true;
+    if (!queued_) EndCachingChoice();
     trash_.Take(words);
     return true;
   }

@@ -84,6 +84,7 @@ class RedisCommandSession final : public RedisSession, private RedisListener, pr
   // session_tracking.cc
   /// Uses up the choice of CLIENT CACHING, if this command ends it. Does not suspend.
   bool IsTracked(const RedisCommand& command);
+  void EndCachingChoice();
   /// Before the work runs: registers the keys that its reads declare, and returns them. Suspends.
   std::vector<Bytes> TrackDeclared(const RedisWork& work);
   /// Afterwards: registers the other keys that it has read, and invalidates those that it has written. Suspends.
@@ -106,7 +107,8 @@ class RedisCommandSession final : public RedisSession, private RedisListener, pr
   struct Queued {
     std::vector<Order> orders;
     size_t bytes = 0;
-    bool broken = false;  ///< A command was refused: EXEC does nothing.
+    bool broken = false;     ///< A command was refused: EXEC does nothing.
+    bool may_track = false;  ///< A command turns tracking on, or chooses what is cached, once EXEC runs it.
   };
   /// Commands that came together, as if they came one after the other. False: the connection ends.
   bool ExecuteTogether(std::span<const Order> orders, RespWriter& reply);

@@ -8,6 +8,10 @@
 
 namespace orrery {
 
+void RedisCommandSession::EndCachingChoice() {
+  if (RedisTrackingMode* const mode = shared_.tracking.ModeOf(number_)) mode->has_chosen = false;
+}
+
 bool RedisCommandSession::IsTracked(const RedisCommand& command) {
   RedisTrackingMode* const mode = shared_.tracking.ModeOf(number_);
   if (mode == nullptr) return false;
