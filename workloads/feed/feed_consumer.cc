@@ -108,7 +108,11 @@ Status FeedWorkload::Consume(Step& step, uint64_t batches, Timestamp until) {
   Copy copy = copy_;
   Timestamp checkpoint = wanted.from;
   FeedPosition position({.from = wanted.from, .until = until, .snapshot = needs_snapshot, .ordered = is_ordered});
+  // Only the end of an operation shows that its client is served, so many idle rounds must not hold that back.
+  constexpr Duration kConsumingMax = milliseconds(3300);
+  const Deadline enough = is_final ? Deadline::Never() : Deadline::After(client.runtime.clock.Now(), kConsumingMax);
   for (bool has_moved = false; !feed.has_ended() && (batches > 0 || !has_moved); batches -= batches > 0 ? 1 : 0) {
+    if (has_moved && enough.PassedAt(client.runtime.clock.Now())) break;
     const Result<FeedBatch> batch = feed.Next(step.deadline);
     if (batch.code() == StatusCode::kCompacted) {
       const Status own = CheckMoment(*client.pd, copy.cursor, step.deadline).status();
