@@ -19,6 +19,7 @@ namespace orrery {
 namespace {
 
 constexpr int kCacheRoundsMax = 6;
+constexpr double kOptInShare = 0.25;
 constexpr double kBroadcastShare = 0.35;
 constexpr double kSharedDatabaseShare = 0.15;
 constexpr double kScriptedShare = 0.3;
@@ -42,6 +43,7 @@ CachingClient::CachingClient(const CommandOperations::Access& access, Bytes pref
       violations_(violations),
       began_(runtime_.clock.Now()),
       broadcasts_(random_.Chance(kBroadcastShare)),
+      opts_in_(!broadcasts_ && random_.Split("opt in").Chance(kOptInShare)),
       // A real cluster may hold other people's keys there.
       shares_database_(access.client.observer != nullptr && random_.Chance(kSharedDatabaseShare)) {
   if (access.client.observer != nullptr) undisturbed_.emplace(access.client);
@@ -131,7 +133,13 @@ void CachingClient::ReportStale() {
                                   DescribeRedisWords(*Outdated()), broadcasts_ ? " with BCAST" : "", last_writes_);
 }
 
-Status CachingClient::Send(const Requests& requests, bool within_multi, Deadline deadline) {
+Status CachingClient::Send(const Requests& wanted, bool within_multi, Deadline deadline) {
+  Requests requests;
+  for (const Request& request : wanted) {
+    // Inside MULTI the choice lasts until EXEC.
+    if (opts_in_ && (!within_multi || requests.empty())) requests.push_back({.words = {"CLIENT", "CACHING", "YES"}});
+    requests.push_back(request);
+  }
   RedisCommands commands;
   for (const Request& request : requests) commands.push_back(request.words);
   if (within_multi) {
@@ -322,6 +330,7 @@ Status CachingClient::Connect() {
   }
   RedisWords tracking = {"CLIENT", "TRACKING", "ON"};
   if (broadcasts_) tracking.insert(tracking.end(), {"BCAST", "PREFIX", prefix_});
+  if (opts_in_) tracking.emplace_back("OPTIN");
   return AskUpgradedCluster(*reader_, tracking, access_.deadline);
 }
 

@@ -68,7 +68,7 @@ class CachingClient {
   Status WriteItself(Requests reads, const Requests& writes, bool within_multi, bool is_only_cause);
   Status WriteElsewhere(const Requests& writes);
   Status WriteWhileBusy(const Requests& writes);
-  Status Send(const Requests& requests, bool within_multi, Deadline deadline);
+  Status Send(const Requests& wanted, bool within_multi, Deadline deadline);
   /// Takes one reply or invalidation.
   Status Receive(Deadline deadline);
   Status ReceiveReplies(Deadline deadline);
@@ -83,6 +83,7 @@ class CachingClient {
   Violations& violations_;
   const Instant began_;
   const bool broadcasts_;
+  const bool opts_in_;
   const bool shares_database_;  ///< Other clients may empty it at any time.
   const RedisReference commands_{0};
   std::optional<Undisturbed> undisturbed_;  ///< Only in the simulator.
