@@ -11,7 +11,7 @@ orrery_library(orrery_storage
     journal/format.cc journal/log_rows.cc journal/reader.cc journal/writer.cc rocks/rocks_journal.cc rocks/rocks_wal.cc
     rocks/manifest_guard.cc rocks/torn_manifest.cc rocks/write_pacer.cc
     journal/deferred_rows.cc journal/sorted_batch.cc
-  LIBRARIES orrery_runtime orrery_fiber ${ORRERY_ROCKSDB_LIBRARY}
+  LIBRARIES orrery_encryption orrery_runtime orrery_fiber ${ORRERY_ROCKSDB_LIBRARY}
   PACKAGED)
 
 # An engine without a disk, a node without a network, and the two worlds the conformance suite runs in.
