@@ -87,7 +87,9 @@ TEST_CASE("Redis sabotage: drawn keys are not broadcast, or a client's own write
     if (words.back().ends_with("drawn/")) words.back() += "other";
   };
   CHECK(RedisViolation({CacheOperations::kKind}, "CLIENT", other_prefix) == "redis-cache-stale");
-  const auto late = [](RedisWords& words) { words.emplace_back("NOLOOP"); };
+  const auto late = [](RedisWords& words) {
+    if (words[1] == "TRACKING") words.emplace_back("NOLOOP");
+  };
   CHECK(RedisViolation({CacheOperations::kKind}, "CLIENT", late) == "redis-cache-own-write");
 }
 
