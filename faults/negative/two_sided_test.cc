@@ -232,7 +232,7 @@ void AddRedisCases(std::vector<SidedCase>& cases) {
     if (words[0] == "CONFIG" && ++settings > 12) words.back() = "";
   };
   const SabotagedRun listener{
-      .workload = "redis", .kinds = {CacheOperations::kKind}, .clients = 1, .operations = 60, .pause = seconds(1)};
+      .workload = "redis", .kinds = {CacheOperations::kKind}, .clients = 1, .operations = 44, .pause = seconds(1)};
   cases.push_back({Side::kMissing, listener, {.command = fall_silent}, "redis-cache"});
   const OperationKind large = LargeValueOperations::kKind;
   add(
