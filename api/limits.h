@@ -16,7 +16,7 @@ constexpr size_t kBatchBytesMax = size_t{8} << 20;
 constexpr size_t kBatchRowsMax = 65536;
 /// Our own client cuts what need not be one batch into pieces of so many rows.
 constexpr size_t kPieceRowsMax = 4096;
-/// Of one answer. TiKV's clients may ask for all of a region, which is split at 96 MiB; a connection holds 128 MiB.
+/// Of one answer. TiKV's clients may ask for all of a region, which is then split; a connection holds 128 MiB.
 constexpr size_t kAnswerBytesMax = size_t{112} << 20;
 /// A scan answers at most this many pairs and about this many bytes at a time.
 constexpr uint32_t kScanPairsMax = 10240;

@@ -65,7 +65,7 @@ class ClusterView {
   PdConfig config_;
   PdPolicy policy_;
   bool may_merge_ = false;
-  uint64_t split_bytes_ = uint64_t{96} << 20;
+  uint64_t split_bytes_ = uint64_t{512} << 20;
   RegionActivity activity_;
   std::map<StoreId, StoreView> stores_;
   RegionMap<RegionReport> regions_;

@@ -28,9 +28,13 @@ std::optional<Operator> MoveTowards(const Outlook& outlook, const RegionReport& 
 bool ShouldMerge(const Outlook& outlook, const RegionReport& source, const RegionReport& target) {
   const ClusterView& view = outlook.view();
   const PdPolicy& policy = view.policy();
-  // The result stays well below the size at which it would be split again.
+  // The result stays well below the size at which it would be split again. It has a limit of its own as well, so that
+  // raising that size starts no merges.
+  constexpr uint64_t kMergedBytesMax = uint64_t{72} << 20;
+  const uint64_t merged_max =
+      std::min(view.split_bytes() / 4 * 3, std::max(kMergedBytesMax, uint64_t{2} * policy.merge_bytes));
   if (std::min(source.size_bytes, target.size_bytes) > policy.merge_bytes ||
-      source.size_bytes + target.size_bytes > view.split_bytes() / 4 * 3) {
+      source.size_bytes + target.size_bytes > merged_max) {
     return false;
   }
   const auto is_ready = [&](const RegionReport& report) {

@@ -154,6 +154,21 @@ TEST_CASE("merges: only small neighbours that have been cold, on the same stores
   CHECK(Planned(b).find("absorb") == std::string::npos);
 }
 
+TEST_CASE("merges: a larger split size starts none") {
+  for (const uint64_t split_mib : {96, 512, 4096}) {
+    for (const uint64_t neighbour_mib : {62, 63}) {
+      ViewBuilder b(3, kWithoutBalance);
+      b.view.set_split_bytes(split_mib << 20);
+      b.Store(1).Store(2).Store(3);
+      AddRange(b, 10, 'a', 'f', {1, 2, 3}, 10);
+      AddRange(b, 11, 'f', 'm', {1, 2, 3}, neighbour_mib);
+      Finalize(b, {.merge_after = seconds(60)});
+      b.Silence(seconds(60), {1, 2, 3});
+      CHECK(Planned(b) == (neighbour_mib == 62 ? "11: absorb the region before it;" : ""));
+    }
+  }
+}
+
 }  // namespace
 TEST_CASE("merges: one that did not last is repeated ever more rarely") {
   ViewBuilder b(3, kWithoutBalance);

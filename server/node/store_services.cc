@@ -129,7 +129,14 @@ Metrics StoreServices::MakeMetrics() {
 
 RequestControls StoreServices::controls() {
   RequestObserver* const observer = config_.observer == nullptr ? nullptr : config_.observer->requests();
-  return {.space = space_, .admission = data_.admission(), .slow_log = slow_log_, .observer = observer};
+  return {.space = space_,
+          .admission = data_.admission(),
+          .slow_log = slow_log_,
+          .observer = observer,
+          .split_for_answer = [this](const Region& region, Deadline deadline) {
+            StoreAgent* const agent = driver_ ? driver_->agent() : nullptr;
+            return agent == nullptr ? Status::Ok() : agent->SplitForAnswer(region, deadline);
+          }};
 }
 
 RawReader::Parts StoreServices::MakeRawParts() {

@@ -55,6 +55,7 @@ class DriverPlacement {
   PdClient& pd() { return pd_; }
   /// Null in a process that holds no data, and before Start.
   const StoreAgent* agent() const { return agent_ ? &*agent_ : nullptr; }
+  StoreAgent* agent() { return agent_ ? &*agent_ : nullptr; }
 
  private:
   void FollowTime();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/kv_api.h"
+#include "api/limits.h"
 #include "pd/operator.h"
 #include "raft/region/peer_id.h"
 #include "raft/region/region_keys.h"
@@ -42,6 +43,9 @@ constexpr TunableDuration kIdleReport("timeout.server.idle_report", seconds(10),
 constexpr TunableSize kReportsAtOnce("size.server.region_reports", kRegionReportsMax);
 /// A request ends with the report whose region's first and last keys bring it to so many bytes.
 constexpr size_t kReportedKeyBytesMax = size_t{256} << 10;
+/// One answer holds all rows of a smaller region, with room for their framing.
+constexpr uint64_t kAnsweredRegionBytes = kAnswerBytesMax / 7 * 6;
+constexpr Duration kSplitPatience = seconds(30);
 constexpr size_t kJobsMax = 4;
 constexpr size_t kReportedLoadsMax = 64;
 /// A member that lacks more entries is not ready to vote.
@@ -314,9 +318,8 @@ void StoreAgent::ReportRegions() {
   for (const auto& [region, peer] : parts_.store.peers()) {
     if (region != kPdRegion && peer->is_leader()) led.push_back(region);
   }
-  const auto is_gone = [this](const auto& each) { return parts_.store.Find(each.first) == nullptr; };
-  std::erase_if(reported_, is_gone);
-  std::erase_if(overestimated_, is_gone);
+  std::erase_if(reported_, [this](const auto& each) { return parts_.store.Find(each.first) == nullptr; });
+  std::erase_if(left_whole_, [this](const auto& each) { return parts_.store.Find(each.first.first) == nullptr; });
   std::vector<RegionReport> reports;
   size_t key_bytes = 0;
   for (const RegionId region : led) {
@@ -324,7 +327,8 @@ void StoreAgent::ReportRegions() {
     if (peer == nullptr || !peer->is_leader() || !IsDue(*peer)) continue;
     const RegionReport& report = reports.emplace_back(ReportOf(*peer));
     reported_[region].size_bytes = report.size_bytes;
-    SplitIfLarge(report);
+    const Oversize size{.estimate = report.size_bytes, .limit = parts_.config.placement.split_bytes};
+    if (IsLarge(region, size)) Split(region, {}, size);
     key_bytes += report.region.begin.size() + report.region.end.size();
     if (reporter_.batches() && !kReportsAtOnce.ReachedBy(reports.size()) && key_bytes < kReportedKeyBytesMax) continue;
     if (!Send(std::exchange(reports, {}))) return;  // The others are still due after the next beat.
@@ -368,7 +372,7 @@ void StoreAgent::Obey(const Instruction& instruction) {
   const Step& step = instruction.step;
   ORRERY_PROBE(parts_.runtime.probes, "server.agent.instructed");
   ORRERY_LOG(parts_.runtime.log, LogLevel::kInfo, "placement", "{}: {}", ToString(peer->region()), ToString(step));
-  if (step.kind == Step::Kind::kSplit) return Split(instruction.region, step.keys);
+  if (step.kind == Step::Kind::kSplit) return Split(instruction.region, step.keys, {});
   if (step.kind == Step::Kind::kMerge) {
     if (!step.keys.empty()) parts_.merges.Begin(instruction.region, step.keys.front());
     return;
@@ -413,20 +417,37 @@ void StoreAgent::ChangeMembers(Peer& peer, const Step& step) {
   peer.ProposeConfChange(change).status().IgnoreError();  // Refused, it is told again.
 }
 
-void StoreAgent::SplitIfLarge(const RegionReport& report) {
-  const uint64_t limit = parts_.config.placement.split_bytes;
-  if (report.size_bytes < limit) overestimated_.erase(report.region.id);
-  const auto too_high = overestimated_.find(report.region.id);
-  const uint64_t from = too_high == overestimated_.end() ? limit : std::max(limit, too_high->second + limit / 4);
-  if (report.size_bytes >= from) Split(report.region.id, {}, report.size_bytes);
+Status StoreAgent::SplitForAnswer(const Region& region, Deadline deadline) {
+  deadline = deadline.Earlier(Deadline::After(parts_.runtime.clock.Now(), kSplitPatience));
+  for (;; parts_.runtime.scheduler.SleepFor(kBusyBeat)) {
+    const Peer* const peer = parts_.store.Find(region.id);
+    if (peer == nullptr || peer->region().epoch.version != region.epoch.version) {
+      return Status(StatusCode::kEpochNotMatch, ToString(region) + " was too large for one response, and has changed");
+    }
+    const bool leads = peer->is_leader();
+    const Oversize size{.estimate = ReportOf(*peer).size_bytes, .limit = kAnsweredRegionBytes};
+    if (!IsLarge(region.id, size)) return Status::Ok();
+    if (!leads) return Status(StatusCode::kNotLeader, "only the leader can split " + ToString(region));
+    if (deadline.PassedAt(parts_.runtime.clock.Now())) {
+      return Status(StatusCode::kTimeout, ToString(region) + " is too large for one response, and is not split yet");
+    }
+    Split(region.id, {}, size);
+  }
 }
 
-/// At `keys`, or in halves. One split of a region at a time. `estimate`: the region is split only if it is as large as
-/// this says; 0: whatever its size.
-void StoreAgent::Split(RegionId region, std::vector<Bytes> keys, uint64_t estimate) {
+/// A region that was left whole is weighed again only when its estimate has grown by a quarter of the limit.
+bool StoreAgent::IsLarge(RegionId region, const Oversize& size) {
+  const std::pair key(region, size.limit);
+  if (size.estimate < size.limit) left_whole_.erase(key);
+  const auto weighed = left_whole_.find(key);
+  return size.estimate >= (weighed == left_whole_.end() ? size.limit : weighed->second + size.limit / 4);
+}
+
+/// At `keys`, or in halves if it really reaches the limit of `size`. One split of a region at a time.
+void StoreAgent::Split(RegionId region, std::vector<Bytes> keys, const Oversize& size) {
   if (!at_work_.insert(region).second) return;
-  const bool spawned = jobs_.TrySpawn(FiberName("split", region.value()), [this, region, keys, estimate]() mutable {
-    if (keys.empty()) keys = Halve(region, estimate);
+  const bool spawned = jobs_.TrySpawn(FiberName("split", region.value()), [this, region, keys, size]() mutable {
+    if (keys.empty()) keys = Halve(region, size);
     const Result<uint64_t> first = keys.empty()
                                        ? Result<uint64_t>(0)
                                        : parts_.pd.GetIds(static_cast<uint32_t>(keys.size()),
@@ -444,19 +465,20 @@ void StoreAgent::Split(RegionId region, std::vector<Bytes> keys, uint64_t estima
 }
 
 /// Where to split the region in halves; nowhere if it is too small. Suspends.
-std::vector<Bytes> StoreAgent::Halve(RegionId region, uint64_t estimate) {
+std::vector<Bytes> StoreAgent::Halve(RegionId region, const Oversize& size) {
   Peer* peer = parts_.store.Find(region);
   if (peer == nullptr) return {};
   const Result<RegionWeight> weight = WeighRegion(peer->Snapshot());
   if (!weight.ok()) return {};
   // The engine's estimate counts what has been overwritten, and is far off where a range is small.
-  if (estimate > 0 && weight->bytes < parts_.config.placement.split_bytes) {
-    ORRERY_PROBE(parts_.runtime.probes, "server.agent.smaller_than_estimated");
-    overestimated_[region] = estimate;
+  const bool is_smaller = weight->bytes < size.limit;
+  if (is_smaller) ORRERY_PROBE(parts_.runtime.probes, "server.agent.smaller_than_estimated");
+  if (is_smaller || !weight->middle) {
+    left_whole_[{region, size.limit}] = size.estimate;
     return {};
   }
-  overestimated_.erase(region);
-  return weight->middle ? std::vector<Bytes>{*weight->middle} : std::vector<Bytes>();
+  left_whole_.erase({region, size.limit});
+  return {*weight->middle};
 }
 
 }  // namespace orrery

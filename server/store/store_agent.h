@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "client/pd_client.h"
@@ -49,6 +50,10 @@ class StoreAgent {
   void Start();
   /// Ok once the placement driver has accepted this store; until then, why not.
   const Status& registration() const { return registration_; }
+  /// A read of `region` has met kAnswerBytesMax. TiKV's clients take a short answer for the end of a region, so a
+  /// region that one answer cannot hold is halved. Ok: it is not that large, and the request is to blame. Otherwise the
+  /// client is to ask again: kEpochNotMatch once it is split, kNotLeader or kTimeout. Suspends.
+  Status SplitForAnswer(const Region& region, Deadline deadline);
 
  private:
   struct LastReport {
@@ -61,6 +66,12 @@ class StoreAgent {
     Instant next;           ///< When to report again though nothing has changed, unless the region sleeps.
     uint64_t reclaims = 0;  ///< Engine::Reclaims when its size was last looked at.
     uint64_t size_bytes = 0;
+  };
+
+  /// Why a region is to be halved, in bytes. Both are 0 if its size does not matter.
+  struct Oversize {
+    uint64_t estimate = 0;  ///< The engine's.
+    uint64_t limit = 0;
   };
 
   void Run();
@@ -77,20 +88,20 @@ class StoreAgent {
   bool IsDue(const Peer& peer);
   bool HasShrunk(const Peer& peer, LastReport& last) const;
   RegionReport ReportOf(const Peer& peer) const;
-  void SplitIfLarge(const RegionReport& report);
+  bool IsLarge(RegionId region, const Oversize& size);
 
   void Obey(const Instruction& instruction);
   void ChangeMembers(Peer& peer, const Step& step);
-  void Split(RegionId region, std::vector<Bytes> keys, uint64_t estimate = 0);
-  std::vector<Bytes> Halve(RegionId region, uint64_t estimate);
+  void Split(RegionId region, std::vector<Bytes> keys, const Oversize& size);
+  std::vector<Bytes> Halve(RegionId region, const Oversize& size);
 
   Parts parts_;
   StoreReporter reporter_;
   OrphanRemover orphans_;
   std::map<RegionId, LastReport> reported_;
   std::set<RegionId> at_work_;  ///< What the jobs are about: one for a region at a time.
-  /// Estimates of sizes in bytes that were too high, of regions that are smaller than what is split.
-  std::map<RegionId, uint64_t> overestimated_;
+  /// By region and limit: the estimate at which the region proved to be below that limit, or to hold a single key.
+  std::map<std::pair<RegionId, uint64_t>, uint64_t> left_whole_;
   TaskGroup jobs_;     ///< Splits, and what else takes longer than a beat.
   bool busy_ = false;  ///< A region was told to do something since the last beat.
   Status registration_{StatusCode::kUnavailable, "no response yet"};

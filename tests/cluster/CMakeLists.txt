@@ -20,7 +20,7 @@ orrery_test(orrery_tikv_test
   SOURCES
     tikv/coprocessor_stream_test.cc tikv/fair_locking_test.cc tikv/operator_status_test.cc tikv/random_requests_test.cc
     tikv/refusals_test.cc tikv/request_sequences_test.cc tikv/routing_client.cc tikv/tikv_doors_test.cc
-    tikv/call_forwarding_test.cc tikv/timestamp_forwarding_test.cc
+    tikv/call_forwarding_test.cc tikv/large_answers_test.cc tikv/timestamp_forwarding_test.cc
   LIBRARIES ${libraries})
 orrery_test(orrery_redis_leader_test SOURCES redis_executor_test.cc redis_leader_test.cc LIBRARIES ${libraries})
 foreach(name IN ITEMS access audit cleanup cluster_page damage half_broken leader_address operations pd_leader

@@ -184,6 +184,7 @@ TEST_CASE("Cleanup: neither a new leader nor a restarted store reads live rows, 
   scene.RestartAll();
   for (const uint64_t store : {1, 2, 3}) scene.LeadAt(store);
   CHECK(scene.Metric("orrery_rocksdb_read_steps") < kLiveKeys);
+  for (const std::string task : {"raw", "redis", "versions"}) CHECK(scene.Metric(ReadRowsOf(task)) <= 40);
   scene.PutRaw(10, "x", 2);
   scene.Redis(10, "r('set', 'k' .. i .. 'x', i, 'ex', 2)");
   scene.Wait(seconds(110));

@@ -13,12 +13,12 @@ void RedisCommandSession::EndCachingChoice() {
 }
 
 bool RedisCommandSession::IsTracked(const RedisCommand& command) {
-  RedisTrackingMode* const mode = shared_.tracking.ModeOf(number_);
+  const RedisTrackingMode* const mode = shared_.tracking.ModeOf(number_);
   if (mode == nullptr) return false;
   const bool is_in_transaction =
       queued_ ? command.name != "exec" && command.name != "discard" : command.name == "multi";
   const bool has_chosen = mode->has_chosen;
-  if (command.name != "client" && !is_in_transaction) mode->has_chosen = false;
+  if (command.name != "client" && !is_in_transaction) EndCachingChoice();
   return has_chosen == (mode->reads == RedisTrackingMode::Reads::kOptIn);
 }
 

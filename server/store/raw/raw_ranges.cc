@@ -59,8 +59,9 @@ Status CheckRange(const Region& region, const KeySpan& range) {
   return Status(StatusCode::kEpochNotMatch, ToString(region) + " holds no key of the range");
 }
 
-/// The request is to blame, not a region: so no row is named.
-Status TooMuch(Bytes& first_row) {
+/// Unless a split helps, the request is to blame and not a region, so no row is named.
+Status TooMuch(const RequestControls& controls, const RawView& view, Deadline deadline, Bytes& first_row) {
+  ORRERY_RETURN_IF_ERROR(controls.split_for_answer(view.region(), deadline));
   first_row.clear();
   return Status(StatusCode::kInvalidArgument,
                 "the response would exceed " + std::to_string(kAnswerBytesMax) + " bytes: ask for fewer pairs");
@@ -123,7 +124,7 @@ Status RawService::GetAll(const CallContext& call, const kvrpcpb::RawBatchGetReq
       ORRERY_ASSIGN_OR_RETURN(std::optional<Bytes> value, view.Get(rows[i]));
       if (!value) continue;
       bytes += value->size();
-      if (bytes > kAnswerBytesMax) return TooMuch(first_row);
+      if (bytes > kAnswerBytesMax) return TooMuch(parts_.controls, view, call.deadline, first_row);
       ORRERY_RETURN_IF_ERROR(ticket.Grow(bytes));
       kvrpcpb::KvPair& pair = *response.add_pairs();
       pair.set_key(request.keys(static_cast<int>(i)));
@@ -158,7 +159,8 @@ Status RawService::Scan(const CallContext& call, const kvrpcpb::RawScanRequest& 
     size_t bytes = 0;
     ORRERY_ASSIGN_OR_RETURN(const bool more, ScanRows(view, keys, range, reverse, limit, ticket, bytes, response));
     // Whoever sets no limit of bytes takes a short answer for the region's end.
-    if (more && request.bytes_max() == 0 && bytes >= limit.bytes) return TooMuch(first_row);
+    if (more && request.bytes_max() == 0 && bytes >= limit.bytes)
+      return TooMuch(parts_.controls, view, call.deadline, first_row);
     response.set_more(more);
     return Status::Ok();
   });
@@ -190,7 +192,7 @@ Status RawService::ScanAll(const CallContext& call, const kvrpcpb::RawBatchScanR
     for (const KeySpan& range : ranges) {
       ORRERY_RETURN_IF_ERROR(CheckRange(view.region(), range));
       ORRERY_RETURN_IF_ERROR(ScanRows(view, keys, range, request.reverse(), limit, ticket, bytes, response).status());
-      if (bytes >= limit.bytes) return TooMuch(first_row);
+      if (bytes >= limit.bytes) return TooMuch(parts_.controls, view, call.deadline, first_row);
     }
     return Status::Ok();
   });

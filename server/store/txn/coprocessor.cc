@@ -194,6 +194,7 @@ Status TxnService::Compute(Call& call, const coprocessor::Request& request, copr
                   "at the row " + Printable(progress.last_row) + ": " + std::string(status.message()));
   }
   if (status.code() == StatusCode::kTooLarge || response.data().size() > kAnswerBytesMax) {
+    ORRERY_RETURN_IF_ERROR(controls_.split_for_answer(region, call.deadline));
     // As a region error SQL servers would ask again.
     return Status(StatusCode::kInvalidArgument, "[types:1038]Out of memory: the response is too large");
   }

@@ -312,8 +312,10 @@ Status TxnService::BatchGet(Call& call, const kvrpcpb::BatchGetRequest& request,
     ORRERY_RETURN_IF_ERROR(ticket.Grow(bytes + cut_bytes));
     return row;
   };
-  ORRERY_ASSIGN_OR_RETURN(auto rows, ReadOverlapped<std::optional<SeenRow>>(runtime_.domain, row_keys, read));
-  for (std::optional<SeenRow>& found : rows) {
+  auto rows = ReadOverlapped<std::optional<SeenRow>>(runtime_.domain, row_keys, read);
+  if (bytes > kAnswerBytesMax) ORRERY_RETURN_IF_ERROR(controls_.split_for_answer(snapshot.region(), call.deadline));
+  ORRERY_RETURN_IF_ERROR(rows.status());
+  for (std::optional<SeenRow>& found : *rows) {
     std::optional<SeenRow> row = std::exchange(found, std::nullopt);
     if (!row) continue;
     YieldAfterWork(WorkOfBytes(row->value.size()));
@@ -360,6 +362,7 @@ Status TxnService::Scan(Call& call, const kvrpcpb::ScanRequest& request, kvrpcpb
     AddPair(*row, call.keys, *response.add_pairs());
     // Clients take a short answer for the end of the region: less than asked for would be wrong.
     if (bytes > kAnswerBytesMax) {
+      ORRERY_RETURN_IF_ERROR(controls_.split_for_answer(snapshot.region(), call.deadline));
       return Status(StatusCode::kInvalidArgument, "the response would be too large: ask for fewer than " +
                                                       std::to_string(request.limit()) + " keys at a time");
     }
