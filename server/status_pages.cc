@@ -13,6 +13,7 @@
 #include "runtime/process.h"
 #include "runtime/runtime.h"
 #include "server/config_knobs.h"
+#include "server/health/catch_up_watch.h"
 #include "server/page/cluster_page.h"
 #include "server/readiness.h"
 #include "server/version.h"
@@ -20,7 +21,8 @@
 namespace orrery {
 namespace {
 
-constexpr char kIndex[] = "/health\n/ready\n/status\n/metrics\n/config\n/debug/pprof/profile\n/debug/pprof/heap\n/ui\n";
+constexpr char kIndex[] =
+    "/health\n/ready\n/caught-up\n/status\n/metrics\n/config\n/debug/pprof/profile\n/debug/pprof/heap\n/ui\n";
 constexpr uint32_t kProfileSecondsMax = 300;
 
 nlohmann::json RegionsJson(const Store& store) {
@@ -54,7 +56,11 @@ HttpResponse StatusPages::Answer(const HttpRequest& request) const {
 
 HttpResponse StatusPages::Page(const std::string& path) const {
   if (path == "/health") return HealthResponse(parts_.stopping ? kProcessStopping : "");
-  if (path == "/ready") return HealthResponse(parts_.stopping ? kProcessStopping : parts_.readiness.Problem());
+  if (path == "/ready") return HealthResponse(ReadinessProblem());
+  if (path == "/caught-up") {
+    const std::string problem = ReadinessProblem();
+    return HealthResponse(problem.empty() ? parts_.catch_up.Problem() : problem);
+  }
   if (path == "/status") return HttpResponse{.content_type = "application/json", .body = Status()};
   if (path == "/config") return HttpResponse{.content_type = "application/json", .body = Config()};
   if (path == "/metrics") return MetricsResponse(parts_.metrics.Text());
@@ -65,6 +71,10 @@ HttpResponse StatusPages::Page(const std::string& path) const {
   }
   if (path == "/") return HttpResponse{.body = kIndex};
   return HttpResponse{.status = 404, .body = std::string("not found; available pages:\n") + kIndex};
+}
+
+std::string StatusPages::ReadinessProblem() const {
+  return parts_.stopping ? std::string(kProcessStopping) : parts_.readiness.Problem();
 }
 
 Bytes StatusPages::Status() const {
@@ -89,6 +99,7 @@ Bytes StatusPages::Config() const {
   StoreOptions options = parts_.config.options;
   const PlacementConfig& placement = parts_.config.placement;
   nlohmann::json json = {{"placement.split_bytes", placement.split_bytes},
+                         {"placement.pd_members", placement.pd_members},
                          {"placement.leader_zones", placement.leader_zones},
                          {"placement.versions_kept_ms", placement.versions_kept / milliseconds(1)},
                          {"redis.redeliver_prefixes", parts_.config.redis_redeliver_prefixes},

@@ -7,6 +7,7 @@
 
 namespace orrery {
 
+class CatchUpWatch;
 class ClusterPage;
 class Metrics;
 class Readiness;
@@ -15,6 +16,7 @@ class Readiness;
 ///
 ///   /health   200 while it serves, 503 while it stops
 ///   /ready    200 while clients can be served here, else 503 with the reason
+///   /caught-up   as /ready, but 200 only once its replicas have caught up: for rolling updates
 ///   /status   who it is, what it holds and leads, and the placement driver where it is led: JSON
 ///   /metrics  all that it counts
 ///   /config   the settings in force, derived ones too: JSON
@@ -22,7 +24,7 @@ class Readiness;
 ///   /debug/pprof/heap                a heap profile
 ///   /ui       the whole cluster, for a browser: see ClusterPage
 ///
-/// Only /ready needs a quorum; it, the profile and /ui suspend. Owned by the node.
+/// Only /ready and /caught-up need a quorum; they, the profile and /ui suspend. Owned by the node.
 class StatusPages {
  public:
   struct Parts {
@@ -30,6 +32,7 @@ class StatusPages {
     const NodeParts& node;
     const Metrics& metrics;
     Readiness& readiness;
+    CatchUpWatch& catch_up;
     ClusterPage& cluster_page;
     const bool& stopping;
   };
@@ -40,6 +43,7 @@ class StatusPages {
 
  private:
   HttpResponse Page(const std::string& path) const;
+  std::string ReadinessProblem() const;
   Bytes Status() const;
   Bytes Config() const;
   HttpResponse Profile(const std::string& query) const;

@@ -30,11 +30,13 @@ StoreProtocols::StoreProtocols(StoreServices& services, const bool& stopping)
                   .links = data_.links().table(),
                   .pd = services.pd(),
                   .agent = services.driver() == nullptr ? nullptr : services.driver()->agent()}),
+      catch_up_(SurveyParts()),
       cluster_page_(SurveyParts(), config_.requires_certificates && !config_.auth.required),
       pages_({.config = config_,
               .node = node_parts_,
               .metrics = services.metrics(),
               .readiness = readiness_,
+              .catch_up = catch_up_,
               .cluster_page = cluster_page_,
               .stopping = stopping}) {
   AddNodeMetrics(services.metrics(), node_parts_);
@@ -61,6 +63,7 @@ Status StoreProtocols::Open() {
 }
 
 HttpResponse StoreProtocols::Answer(const HttpRequest& request) {
+  if (config_.auth.public_metrics && request.path == "/metrics") return pages_.Answer(request);
   return GuardPage(data_.access(), request, [&] { return pages_.Answer(request); });
 }
 

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "runtime/base/request_stats.h"
+#include "server/health/catch_up_watch.h"
 #include "server/health/health_monitor.h"
 #include "server/node_metrics.h"
 #include "server/page/cluster_page.h"
@@ -50,6 +51,7 @@ class StoreProtocols {
   RequestStats redis_requests_;
   const NodeParts node_parts_;
   Readiness readiness_;
+  CatchUpWatch catch_up_;
   ClusterPage cluster_page_;
   StatusPages pages_;
   std::optional<ProcessHistory> history_;  ///< Unless it imitates release 0.1.0.

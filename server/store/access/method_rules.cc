@@ -349,6 +349,7 @@ constexpr PathRuleRow kGrpcRules[] = {
 constexpr PathRuleRow kPageRules[] = {
     {"/health", kForAnybody},
     {"/ready", kForAnybody},
+    {"/caught-up", kForAnybody},
     {"/", kForUsers},
     {"/status", kForUsers},
     {"/version", kForUsers},
