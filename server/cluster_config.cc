@@ -162,11 +162,15 @@ class Parser {
       if (!IsLabelText(zone)) reader.Complain(*node, "leader_zones", "a zone " + std::string(kLabelRule));
       placement.leader_zones.push_back(zone);
     }
+    placement.pd_members = reader.Number<uint32_t>("pd_members", 0, 0, 9);
     SplitKeys(reader, "split_keys", KeyMode::kTransactional);
     SplitKeys(reader, "raw_split_keys", KeyMode::kRaw);
     ORRERY_RETURN_IF_ERROR(reader.Finish());
     if (placement.down_after < placement.silent_after) {
       return reader.Error(reader.table(), "down_after_ms", "must be at least placement.silent_after_ms");
+    }
+    if (placement.pd_members != 0 && placement.pd_members % 2 == 0) {
+      return reader.Error("pd_members", "must be odd, or 0: an even number tolerates no more failures than one less");
     }
     placement.replicas = static_cast<uint32_t>(replicas);
     has_replicas_ = reader.Has("replicas");
@@ -190,9 +194,24 @@ class Parser {
     tls.key = reader.Text("key", "");
     tls.ca = reader.Text("ca", "");
     tls.status = reader.Flag("status", tls.status);
+    ReadNonEmpty(reader, "directory", tls.directory);
+    for (const auto& [port, node] : reader.Texts("optional_at")) {
+      tls.optional_at_status |= port == "status";
+      tls.optional_at_redis |= port == "redis";
+      if (port == "status" || port == "redis") continue;
+      reader.Complain(*node, "optional_at", "\"" + Printable(port) + "\" takes no passwords; use \"status\" or \"redis\"");
+    }
     ORRERY_RETURN_IF_ERROR(reader.Finish());
-    if (tls.certificate.empty()) return reader.Error("certificate", "is missing");
-    if (tls.key.empty()) return reader.Error("key", "is missing");
+    if (tls.directory.empty() || !tls.certificate.empty() || !tls.key.empty()) {
+      if (tls.certificate.empty()) return reader.Error("certificate", "is missing");
+      if (tls.key.empty()) return reader.Error("key", "is missing");
+    }
+    if (tls.optional_at_status && !tls.status) {
+      return reader.Error("optional_at", "names \"status\", which speaks no TLS; set tls.status = true");
+    }
+    if ((tls.optional_at_status || tls.optional_at_redis) && !tls.has_ca()) {
+      return reader.Error("optional_at", "has no effect without tls.ca or tls.directory: no port asks for certificates");
+    }
     return Status::Ok();
   }
 
@@ -226,7 +245,10 @@ class Parser {
 
   Status Auth(TableReader& reader) {
     config_.auth.required = reader.Flag("required", config_.auth.required);
-    return reader.Finish();
+    config_.auth.public_metrics = reader.Flag("public_metrics", false);
+    ORRERY_RETURN_IF_ERROR(reader.Finish());
+    if (config_.auth.required || !config_.auth.public_metrics) return Status::Ok();
+    return reader.Error("public_metrics", "has no effect without auth.required = true");
   }
 
   Status Redis(TableReader& reader) {
@@ -364,7 +386,11 @@ class Parser {
 
   Status CheckAuth(TableReader& root) const {
     const toml::table& table = root.table();
-    if (!config_.auth.required) return Status::Ok();
+    if (!config_.auth.required) {
+      if (!config_.tls.optional_at_status && !config_.tls.optional_at_redis) return Status::Ok();
+      return root.Error(*table.at_path("tls.optional_at").node(), "tls.optional_at",
+                        "needs auth.required = true: otherwise a caller without a certificate could do everything");
+    }
     const toml::node& node = *table.at_path("auth.required").node();
     if (config_.cluster_tls.mode != ClusterTlsMode::kRequire) {
       return root.Error(node, "auth.required",
@@ -377,7 +403,7 @@ class Parser {
     const auto serves_grpc = [](const ClusterStore& store) {
       return store.doors.size() > store.doors.count(kRedisDoor);
     };
-    if (!config_.tls.ca.empty() || std::ranges::none_of(config_.stores, serves_grpc)) return Status::Ok();
+    if (config_.tls.has_ca() || std::ranges::none_of(config_.stores, serves_grpc)) return Status::Ok();
     return root.Error(node, "auth.required", "needs tls.ca where TiKV clients are served: certificates identify them");
   }
 

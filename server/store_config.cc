@@ -35,6 +35,9 @@ Status StoreConfig::Validate() const {
   if (auth.required && auth.derive_key == nullptr) {
     return Status(StatusCode::kInvalidArgument, "auth.required is set without a function to check passwords");
   }
+  if ((tls.optional_at_status || tls.optional_at_redis) && !auth.required) {
+    return Status(StatusCode::kInvalidArgument, "tls.optional_at is set without auth.required");
+  }
   return options.Validate();
 }
 

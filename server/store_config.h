@@ -98,6 +98,9 @@ struct PlacementConfig {
   std::map<std::string, std::string> labels;
   /// Values of the label "zone" whose stores should lead, the most preferred first. Empty: all are equal.
   std::vector<std::string> leader_zones = {};
+  /// How many members the placement driver keeps, choosing them among the stores. Odd, up to 9. 0: only an operator
+  /// changes them.
+  uint32_t pd_members = 0;
 
   bool Has(StoreId store) const { return std::find(members.begin(), members.end(), store) != members.end(); }
 };
@@ -111,12 +114,20 @@ inline constexpr char kPdV2Door[] = "pd-v2";    ///< and for both of API V2.
 
 /// What proves to TiKV's clients who serves them, and to us who they are: paths of PEM files. [tls]
 struct TlsFiles {
-  std::string certificate;  ///< With those that lead to one that clients trust. Empty: TLS is not spoken.
+  std::string certificate;  ///< With those that lead to one that clients trust.
   std::string key;
-  std::string ca;       ///< Clients must have a certificate that it signed. Empty: anybody is served.
+  std::string ca;       ///< Clients must have a certificate that it signed.
   bool status = false;  ///< The status address speaks TLS too.
+  /// Holds those of the three files that are not named above, as ClusterTlsConfig::directory does.
+  std::string directory = {};
+  /// Callers without a certificate are admitted at these addresses. Both require AuthConfig::required.
+  bool optional_at_status = false;
+  bool optional_at_redis = false;
 
-  bool wanted() const { return !certificate.empty(); }
+  /// Whether TLS is spoken.
+  bool wanted() const { return !certificate.empty() || !directory.empty(); }
+  /// False: anybody is served.
+  bool has_ca() const { return !ca.empty() || !directory.empty(); }
 };
 
 /// TLS for the native protocol. Either `directory` or all three files are set, unless the mode is kOff. [cluster_tls]
@@ -139,6 +150,8 @@ struct AuthConfig {
   bool required = false;
   /// Supplied by the program that runs the store. Must be set if `required`.
   DeriveKey derive_key = nullptr;
+  /// /metrics needs no user. Requires `required`.
+  bool public_metrics = false;
 };
 
 /// One store process.

@@ -12,11 +12,14 @@ bool IsOptimized() {
 #endif
 }
 
-std::string VersionLine(std::string_view program) {
+std::string ShortCommit() {
   constexpr size_t kCommitDigits = 12;
-  return std::string(program) + " " + kVersion + " (commit " + std::string(BuildCommit().substr(0, kCommitDigits)) +
-         (BuildPatch().empty() ? "" : "-dirty") + ", data format " + std::to_string(StoreIdent().format) +
-         (IsOptimized() ? ")" : ", unoptimized)");
+  return std::string(BuildCommit().substr(0, kCommitDigits)) + (BuildPatch().empty() ? "" : "-dirty");
+}
+
+std::string VersionLine(std::string_view program) {
+  return std::string(program) + " " + kVersion + " (commit " + ShortCommit() + ", data format " +
+         std::to_string(StoreIdent().format) + (IsOptimized() ? ")" : ", unoptimized)");
 }
 
 }  // namespace orrery

@@ -12,6 +12,8 @@ inline constexpr char kVersion[] = "0.4.0";
 /// changes to the sources, or nothing.
 std::string_view BuildCommit();
 std::string_view BuildPatch();
+/// The first 12 digits of the commit, with "-dirty" if there were uncommitted changes.
+std::string ShortCommit();
 
 /// False in the presets `quick` and `dev`. Only programs may ask: a node must behave the same in every build.
 bool IsOptimized();

@@ -5,11 +5,15 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <vector>
 
+#include "api/access_policy.h"
 #include "cli/common/input_file.h"
 #include "runtime/real/directory_sync.h"
 #include "runtime/real/file_descriptor.h"
 #include "runtime/real/posix_error.h"
+#include "runtime/real/tls/certificate_name.h"
+#include "server/redis/cluster/door_name.h"
 #include "server/store_config.h"
 
 namespace orrery::cli {
@@ -18,6 +22,32 @@ namespace {
 CredentialFiles FilesNamed(const std::string& directory, const std::string& name) {
   const std::string stem = (std::filesystem::path(directory) / name).string();
   return {.certificate = stem + ".pem", .key = stem + ".key"};
+}
+
+/// Also true for a file that cannot be looked at, so that the error names it rather than another one being used.
+bool MayExist(const std::string& path) {
+  std::error_code unknown;
+  return std::filesystem::symlink_status(path, unknown).type() != std::filesystem::file_type::not_found;
+}
+
+std::string FindCa(const std::string& directory) {
+  const std::string own = CaFiles(directory).certificate;
+  const std::string of_secret = (std::filesystem::path(directory) / "ca.crt").string();
+  return !MayExist(own) && MayExist(of_secret) ? of_secret : own;
+}
+
+CredentialFiles FindFiles(const std::string& directory, const PeerIdentity& holder) {
+  std::vector<CredentialFiles> choices = {FilesOf(directory, holder)};
+  if (!holder.is_user()) choices.push_back(FilesOf(directory, {.store = kAnyStore}));
+  // Whoever asks for another user must not silently act as the holder of the Secret.
+  if (!holder.is_user() || holder.user == kRootUser) {
+    const std::filesystem::path folder(directory);
+    choices.push_back({.certificate = (folder / "tls.crt").string(), .key = (folder / "tls.key").string()});
+  }
+  for (const CredentialFiles& files : choices) {
+    if (MayExist(files.certificate)) return files;
+  }
+  return choices.front();
 }
 
 Status FillAndSync(int fd, const std::string& path, std::string_view content) {
@@ -56,6 +86,7 @@ CredentialFiles CaFiles(const std::string& directory) {
 }
 
 CredentialFiles FilesOf(const std::string& directory, const PeerIdentity& holder) {
+  if (holder.store == kAnyStore) return FilesNamed(directory, "store-any");
   return FilesNamed(directory, holder.is_user() ? "user-" + holder.user : "store-" + ToString(holder.store));
 }
 
@@ -90,16 +121,36 @@ Result<CertificateAuthority> OpenCa(const std::string& directory) {
 ClusterTlsOptions TlsOptionsOf(const ClusterTlsConfig& config, const PeerIdentity& holder) {
   if (config.mode == ClusterTlsMode::kOff) return {};
   const CredentialFiles own = config.certificate.empty()
-                                  ? FilesOf(config.directory, holder)
+                                  ? FindFiles(config.directory, holder)
                                   : CredentialFiles{.certificate = config.certificate, .key = config.key};
   return {.mode = config.mode,
-          .ca = config.ca.empty() ? CaFiles(config.directory).certificate : config.ca,
+          .ca = config.ca.empty() ? FindCa(config.directory) : config.ca,
           .certificate = own.certificate,
           .key = own.key};
 }
 
 ClusterTlsOptions DialerTlsOptionsOf(const ClusterTlsConfig& config, const PeerIdentity& holder) {
   return config.mode < ClusterTlsMode::kDial ? ClusterTlsOptions() : TlsOptionsOf(config, holder);
+}
+
+TlsOptions ClientTlsOptions(const StoreConfig& config) {
+  const TlsFiles& files = config.tls;
+  if (!files.wanted()) return {};
+  const CredentialFiles own =
+      files.certificate.empty()
+          ? FindFiles(files.directory, {.store = config.store.valid() ? config.store : kAnyStore})
+          : CredentialFiles{.certificate = files.certificate, .key = files.key};
+  TlsOptions tls{.certificate = own.certificate, .key = own.key, .ca = files.ca};
+  if (tls.ca.empty() && !files.directory.empty()) tls.ca = FindCa(files.directory);
+  for (const auto& [protocol, address] : config.doors) {
+    tls.addresses.insert(address);
+    if (protocol == kRedisDoor && files.optional_at_redis) tls.optional_at.insert(address);
+  }
+  if (files.status && !config.status_address.empty()) {
+    tls.addresses.insert(config.status_address);
+    if (files.optional_at_status) tls.optional_at.insert(config.status_address);
+  }
+  return tls.addresses.empty() ? TlsOptions() : tls;  // An empty set would mean every address.
 }
 
 }  // namespace orrery::cli

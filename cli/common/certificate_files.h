@@ -9,9 +9,11 @@
 
 namespace orrery {
 struct ClusterTlsConfig;
-}
+struct StoreConfig;
+}  // namespace orrery
 
-/// A directory of certificates: ca.pem, store-ID.pem and user-NAME.pem, each with a .key beside it. Calls block.
+/// A directory of certificates: ca.pem, store-ID.pem, store-any.pem and user-NAME.pem, each with a .key beside it; or a
+/// Secret of Kubernetes, with ca.crt, tls.crt and tls.key. Calls block.
 namespace orrery::cli {
 
 struct CredentialFiles {
@@ -28,9 +30,14 @@ Status WriteCredentials(const CredentialFiles& files, const Credentials& credent
 /// kInvalidArgument names the files.
 Result<CertificateAuthority> OpenCa(const std::string& directory);
 
-/// The files with which `holder` joins the cluster; the mode is that of `config`.
+/// The files with which `holder` joins the cluster; the mode is that of `config`. Without files of its own in the
+/// directory, a store takes store-any.pem or else tls.crt, and the user root takes tls.crt. If there are none, the
+/// result names its own.
 ClusterTlsOptions TlsOptionsOf(const ClusterTlsConfig& config, const PeerIdentity& holder);
 /// The same for a process that only dials: it needs no files until the mode is `dial`.
 ClusterTlsOptions DialerTlsOptionsOf(const ClusterTlsConfig& config, const PeerIdentity& holder);
+/// [tls] for the addresses at which `config` serves clients; its directory is searched in the same way. A process
+/// that has no id yet is taken for kAnyStore.
+TlsOptions ClientTlsOptions(const StoreConfig& config);
 
 }  // namespace orrery::cli

@@ -21,6 +21,7 @@ struct CertArguments {
   std::string output_directory;  ///< Empty: `directory`.
   uint32_t days = 0;
   uint64_t store = 0;
+  bool any_store = false;
   std::vector<std::string> hosts;
   std::string user;
 
@@ -46,7 +47,10 @@ Status CreateCa(const CertArguments& arguments) {
 }
 
 Status IssueForStore(const CertArguments& arguments) {
-  return IssueFor({.store = StoreId(arguments.store)}, arguments);
+  if (arguments.store == 0 && !arguments.any_store) {
+    return {StatusCode::kInvalidArgument, "give --id for the certificate of one store, or --any for one that serves all"};
+  }
+  return IssueFor({.store = arguments.any_store ? kAnyStore : StoreId(arguments.store)}, arguments);
 }
 
 Status IssueForUser(const CertArguments& arguments) {
@@ -94,9 +98,12 @@ void AddCertCommand(CLI::App& app, Action& action) {
   cert->footer("Keys get mode 0600. No file is ever overwritten. See docs/operate/security.md.");
   AddCertVerb(*cert, action, "ca", "Create ca.pem and ca.key", &CreateCa);
   const CertVerb store = AddCertVerb(*cert, action, "store", "Create store-ID.pem and store-ID.key", &IssueForStore);
-  store.command.add_option("--id", store.arguments.store, "Which store")->required()->check(StoreIdCheck());
+  store.command.add_option("--id", store.arguments.store, "Which store")->check(StoreIdCheck());
+  store.command.add_flag("--any", store.arguments.any_store, "Create store-any.pem instead, which serves every store")
+      ->excludes("--id");
   store.command.add_option("--host", store.arguments.hosts,
-                           "A name or IP address that TiKV and Redis clients connect to; may be repeated");
+                           "A name, such as db1.example or *.db.example, or an IP address that TiKV, Redis and HTTP "
+                           "clients connect to; may be repeated");
   const CertVerb user = AddCertVerb(*cert, action, "user", "Create user-NAME.pem and user-NAME.key", &IssueForUser);
   user.command.add_option("name", user.arguments.user, "User name; the command line uses root by default")->required();
 }

@@ -53,7 +53,7 @@ Result<std::string> SecureDevCluster(const std::string& directory, uint32_t stor
 bool GuardsAllData(const ClusterConfig& cluster) {
   const bool has_other_ports =
       std::ranges::any_of(cluster.stores, [](const ClusterStore& store) { return !store.doors.empty(); });
-  return cluster.cluster_tls.mode == ClusterTlsMode::kRequire && (!has_other_ports || !cluster.tls.ca.empty());
+  return cluster.cluster_tls.mode == ClusterTlsMode::kRequire && (!has_other_ports || cluster.tls.has_ca());
 }
 
 void AnnounceCredentials(const ClusterConfig& cluster) {

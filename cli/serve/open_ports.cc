@@ -34,7 +34,7 @@ void WarnOfOpenPorts(Log& log, const StoreConfig& config, const RealOptions& opt
   if (options.cluster_tls.mode != ClusterTlsMode::kRequire) {
     check("address", options.listen_address, "controls the cluster and all data; see cluster_tls.mode = \"require\"");
   }
-  const bool asks_for_certificates = config.tls.wanted() && !config.tls.ca.empty();
+  const bool asks_for_certificates = config.tls.wanted() && config.tls.has_ca();
   for (const auto& [protocol, address] : config.doors) {
     const bool is_redis = protocol == kRedisDoor;
     if (asks_for_certificates || (is_redis && !config.redis_password.empty())) continue;

@@ -74,6 +74,7 @@ Status RunRedis(const RedisArguments& arguments) {
       .cluster = ClusterId(1), .node = NodeId(1), .data_directory = arguments.directory, .encryption = keys};
   options.log.name = "redis";
   options.handle_signals = true;
+  options.build = {.version = kVersion, .commit = ShortCommit()};
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, RealProcess::Create(options));
   Log& log = process->runtime().log;
   if (!IsOptimized()) ORRERY_LOG(log, LogLevel::kWarn, "redis", "{}", kUnoptimizedWarning);

@@ -152,6 +152,7 @@ Result<RealOptions> ProcessOptions(const ClusterConfig& cluster, const StoreConf
     options.shared_address = config.doors.at(kRedisDoor);
   }
   options.handle_signals = true;
+  options.build = {.version = kVersion, .commit = ShortCommit()};
   // The placement driver keeps the process that registers last, so Raft must not count the other's acknowledgements.
   options.network.prefer_successor = !cluster.placement.members.empty();
   options.cluster_tls = TlsOptionsOf(cluster.cluster_tls, {.store = config.store});
@@ -162,18 +163,6 @@ Result<RealOptions> ProcessOptions(const ClusterConfig& cluster, const StoreConf
   const Status unlocks = encryption::CheckKeys(options.data_directory, options.encryption);
   ORRERY_RETURN_IF_ERROR(unlocks.Wrap("data directory " + options.data_directory));
   return options;
-}
-
-/// TLS is spoken at the client addresses of this store and of all listed ones.
-TlsOptions ClientTlsOptions(const StoreConfig& config) {
-  if (!config.tls.wanted()) return {};
-  TlsOptions tls{.certificate = config.tls.certificate, .key = config.tls.key, .ca = config.tls.ca};
-  for (const auto& [protocol, address] : config.doors) tls.addresses.insert(address);
-  for (const auto& [store, addresses] : config.listed_doors) {
-    for (const auto& [protocol, address] : addresses) tls.addresses.insert(address);
-  }
-  if (config.tls.status && !config.status_address.empty()) tls.addresses.insert(config.status_address);
-  return tls.addresses.empty() ? TlsOptions() : tls;  // An empty set would mean every address.
 }
 
 /// The other addresses that clients are told of are then local only by their ports.

@@ -138,7 +138,9 @@ Result<clusterpb::Settings> ServeSettings(PdLeader& leader, const clusterpb::Set
 
 std::string CallerText(const RpcContext& context) {
   if (!context.caller) return "an unidentified caller";
-  return context.caller->is_user() ? "user " + context.caller->user : "store " + ToString(context.caller->store);
+  if (context.caller->is_user()) return "user " + context.caller->user;
+  // A client with a certificate for any store has no store's id.
+  return IsClientNode(NodeIdOf(context.caller->store)) ? "any store" : "store " + ToString(context.caller->store);
 }
 
 }  // namespace

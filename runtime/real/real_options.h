@@ -47,8 +47,10 @@ struct TlsOptions {
   std::string certificate;  ///< And those that lead to one that others trust. Empty: nobody speaks TLS.
   std::string key;
   std::string ca;  ///< The other side must have a certificate that it signed. Empty: it may be anybody.
-  /// Streams at these addresses do, "host:port" as given to Listen and Connect; empty: all streams.
+  /// Listeners at these addresses do, "host:port" as given to Listen; empty: all. Streams from Connect always do.
   std::set<std::string> addresses;
+  /// Listeners at these addresses also admit callers that present no certificate; those have no Stream::Identity.
+  std::set<std::string> optional_at = {};
 };
 
 /// Mutual TLS 1.3 for the Network, with PEM files that are read again when they change. See docs/operate/security.md.
@@ -71,6 +73,12 @@ struct LogOptions {
   bool json = false;
   /// Not empty: the lines of kSlowComponent go to this file instead, which is kept like the other.
   std::string slow_path = {};
+};
+
+/// The labels of the metric orrery_build_info.
+struct BuildLabels {
+  std::string version;  ///< Empty: the metric is left out.
+  std::string commit;
 };
 
 /// One node process in the real world. Every field is checked by RealProcess::Create.
@@ -99,6 +107,7 @@ struct RealOptions {
   encryption::Options encryption = {};  ///< Of the data directory.
   /// Of the files of RocksDB, for tests; may be null.
   FileFaults file_faults = nullptr;
+  BuildLabels build = {};
 };
 
 }  // namespace orrery

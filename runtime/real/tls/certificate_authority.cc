@@ -142,7 +142,7 @@ Result<Credentials> CertificateAuthority::Issue(const PeerIdentity& holder, cons
                                                 const Validity& validity) const {
   if (holder.is_user()) {
     ORRERY_RETURN_IF_ERROR(CheckUserName(holder.user));
-  } else if (!holder.store.valid() || IsClientNode(NodeIdOf(holder.store))) {
+  } else if (holder.store != kAnyStore && (!holder.store.valid() || IsClientNode(NodeIdOf(holder.store)))) {
     return Status(StatusCode::kInvalidArgument, ToString(holder.store) + " is not a store id");
   }
   std::string names = "URI:" + UriOf(holder);

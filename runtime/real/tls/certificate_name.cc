@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::string_view kUriScheme = "orrery:";
 constexpr std::string_view kStoreUriPrefix = "orrery://store/";
+constexpr std::string_view kAnyStoreUri = "orrery://store/any";
 constexpr std::string_view kUserUriPrefix = "orrery://user/";
 constexpr size_t kUserNameBytesMax = 48;
 
@@ -31,6 +32,7 @@ std::vector<std::string> OrreryUris(const X509& certificate) {
 }
 
 Result<PeerIdentity> ParseHolderUri(const std::string& uri) {
+  if (uri == kAnyStoreUri) return PeerIdentity{.store = kAnyStore};
   if (uri.starts_with(kUserUriPrefix)) {
     std::string user = uri.substr(kUserUriPrefix.size());
     if (CheckUserName(user).ok()) return PeerIdentity{.user = std::move(user)};
@@ -60,11 +62,13 @@ Status CheckUserName(std::string_view name) {
 }
 
 std::string UriOf(const PeerIdentity& identity) {
+  if (identity.store == kAnyStore) return std::string(kAnyStoreUri);
   return identity.is_user() ? std::string(kUserUriPrefix) + identity.user
                             : std::string(kStoreUriPrefix) + ToString(identity.store);
 }
 
 std::string ToString(const PeerIdentity& identity) {
+  if (identity.store == kAnyStore) return "any store";
   return identity.is_user() ? "user " + identity.user : "store " + ToString(identity.store);
 }
 
@@ -73,7 +77,8 @@ Result<PeerIdentity> HolderOf(const X509& certificate) {
   if (uris.size() == 1) return ParseHolderUri(uris.front());
   return Status(StatusCode::kInvalidArgument,
                 std::string(uris.empty() ? "names no store and no user" : "names several holders") +
-                    ": it needs one subject alternative name URI:orrery://store/ID or URI:orrery://user/NAME");
+                    ": it needs one subject alternative name URI:orrery://store/ID, URI:orrery://store/any or "
+                    "URI:orrery://user/NAME");
 }
 
 }  // namespace orrery

@@ -22,7 +22,7 @@ constexpr char kClusterCipherSuites[] = "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_
 
 /// The messages of these checks continue "the certificate ".
 Status CheckHolderMayBe(const PeerIdentity& holder, NodeId node) {
-  if (IsClientNode(node) || NodeIdOf(holder.store) == node) return Status::Ok();
+  if (IsClientNode(node) || holder.store == kAnyStore || NodeIdOf(holder.store) == node) return Status::Ok();
   return Status(StatusCode::kInvalidArgument, "is that of " + ToString(holder) + ", not of store " + ToString(node));
 }
 
@@ -107,7 +107,7 @@ std::unique_ptr<TlsChannel> ClusterTls::NewChannel(bool accepts) {
 Result<PeerIdentity> ClusterTls::Authenticate(const TlsChannel& channel, NodeId node) {
   Result<PeerIdentity> holder = channel.Holder();
   const Status checked = holder.ok() ? CheckHolderMayBe(*holder, node) : holder.status();
-  if (checked.ok()) return holder;
+  if (checked.ok()) return IsClientNode(node) ? *holder : PeerIdentity{.store = StoreId(node.value())};
   return Status(StatusCode::kWrongTarget, "the certificate presented " + std::string(checked.message()));
 }
 

@@ -38,8 +38,9 @@ class ClusterTls {
   /// One side of a new connection, with the present contents of the files. It must not outlive this object.
   std::unique_ptr<TlsChannel> NewChannel(bool accepts);
 
-  /// Who is at the other end of an open channel, if its certificate permits it to be `node`: a store needs its own, a
-  /// client any. Otherwise kWrongTarget, in words that hold on both sides.
+  /// Who is at the other end of an open channel, if its certificate permits it to be `node`: a store needs its own or
+  /// that of kAnyStore, and is then known by its id; a client may have any.
+  /// Otherwise kWrongTarget, in words that hold on both sides.
   static Result<PeerIdentity> Authenticate(const TlsChannel& channel, NodeId node);
   /// The id under which this process knows a client. Clients choose their own ids; this one also depends on the
   /// certificate's holder and on a secret, so no other holder can take over the client's connection or get its replies.

@@ -207,12 +207,12 @@ class TlsStream final : public Stream {
 
 class TlsListener final : public StreamListener {
  public:
-  TlsListener(TlsTransport& transport, std::unique_ptr<StreamListener> below)
-      : transport_(transport), below_(std::move(below)) {}
+  TlsListener(TlsTransport& transport, std::unique_ptr<StreamListener> below, TlsTransport::Side side)
+      : transport_(transport), below_(std::move(below)), side_(side) {}
 
   Result<std::unique_ptr<Stream>> Accept(Deadline deadline) override {
     ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<Stream> stream, below_->Accept(deadline));
-    return transport_.Wrap(std::move(stream), true);
+    return transport_.Wrap(std::move(stream), side_);
   }
   void Close() override { below_->Close(); }
   std::string address() const override { return below_->address(); }
@@ -220,6 +220,7 @@ class TlsListener final : public StreamListener {
  private:
   TlsTransport& transport_;
   std::unique_ptr<StreamListener> below_;
+  TlsTransport::Side side_;
 };
 
 }  // namespace
@@ -234,8 +235,15 @@ bool TlsTransport::Covers(std::string_view address) const {
   return options_.addresses.empty() || options_.addresses.contains(std::string(address));
 }
 
-std::unique_ptr<Stream> TlsTransport::Wrap(std::unique_ptr<Stream> below, bool accepts) {
-  return std::make_unique<TlsStream>(*this, std::move(below), identity_->NewSession(accepts), accepts);
+std::unique_ptr<Stream> TlsTransport::Wrap(std::unique_ptr<Stream> below, Side side) {
+  const bool accepts = side != Side::kDials;
+  TlsIdentity::Session session = identity_->NewSession(accepts);
+  if (side == Side::kAcceptsAnonymous) {
+    // A certificate that is presented is checked as at any other address.
+    SSL* const tls = session.get();
+    SSL_set_verify(tls, SSL_get_verify_mode(tls) & ~SSL_VERIFY_FAIL_IF_NO_PEER_CERT, SSL_get_verify_callback(tls));
+  }
+  return std::make_unique<TlsStream>(*this, std::move(below), std::move(session), accepts);
 }
 
 void TlsTransport::Tell(std::string_view why) {
@@ -248,12 +256,13 @@ void TlsTransport::Tell(std::string_view why) {
 Result<std::unique_ptr<StreamListener>> TlsTransport::Listen(std::string_view address) {
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<StreamListener> below, below_.Listen(address));
   if (!Covers(address)) return below;
-  return std::unique_ptr<StreamListener>(std::make_unique<TlsListener>(*this, std::move(below)));
+  const Side side = options_.optional_at.contains(std::string(address)) ? Side::kAcceptsAnonymous : Side::kAccepts;
+  return std::unique_ptr<StreamListener>(std::make_unique<TlsListener>(*this, std::move(below), side));
 }
 
 Result<std::unique_ptr<Stream>> TlsTransport::Connect(std::string_view address, Deadline deadline) {
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<Stream> below, below_.Connect(address, deadline));
-  return Covers(address) ? Wrap(std::move(below), false) : std::move(below);
+  return Wrap(std::move(below), Side::kDials);
 }
 
 }  // namespace orrery

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <memory>
 
 #include "runtime/real/net/rate_limit.h"
@@ -13,6 +14,12 @@ namespace orrery {
 /// notice. Owned by the process.
 class TlsTransport final : public StreamTransport {
  public:
+  enum class Side : uint8_t {
+    kDials,
+    kAccepts,
+    kAcceptsAnonymous,  ///< As TlsOptions::optional_at.
+  };
+
   /// All of them outlive it. kInvalidArgument names a file that cannot be used.
   static Result<std::unique_ptr<TlsTransport>> Open(const TlsOptions& options, StreamTransport& below, Clock& clock,
                                                     Log& log);
@@ -21,7 +28,7 @@ class TlsTransport final : public StreamTransport {
   Result<std::unique_ptr<Stream>> Connect(std::string_view address, Deadline deadline) override;
 
   /// Begins with a handshake, as soon as somebody reads or writes.
-  std::unique_ptr<Stream> Wrap(std::unique_ptr<Stream> below, bool accepts);
+  std::unique_ptr<Stream> Wrap(std::unique_ptr<Stream> below, Side side);
   /// Says in the log why a connection came to nothing; not too often.
   void Tell(std::string_view why);
   Clock& clock() { return clock_; }
