@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "faults/capsule/files.h"
+#include "faults/capsule/scratch_folder.h"
 #include "faults/explain/backtrace.h"
 #include "faults/explain/witness.h"
 #include "faults/process/interrupt.h"
@@ -25,30 +26,6 @@ namespace {
 /// Raft's messages are many, and explain something only just before a violation in their region.
 constexpr size_t kRaftMessagesKept = 40;
 constexpr size_t kCrashReportLinesMax = 24;
-
-/// A folder for the files of one run, removed with all that is in it.
-class ScratchFolder {
- public:
-  ScratchFolder() {
-    std::error_code unused;
-    const std::filesystem::path parent = std::filesystem::temp_directory_path(unused);
-    path_ = ((parent.empty() ? "/tmp" : parent) / "orrery-sim-XXXXXX").string();
-    if (mkdtemp(path_.data()) == nullptr) status_ = SystemError(path_, errno);
-  }
-  ~ScratchFolder() {
-    std::error_code unused;
-    if (status_.ok()) std::filesystem::remove_all(path_, unused);
-  }
-  ScratchFolder(const ScratchFolder&) = delete;
-  ScratchFolder& operator=(const ScratchFolder&) = delete;
-
-  const Status& status() const { return status_; }
-  const std::string& path() const { return path_; }
-
- private:
-  std::string path_;
-  Status status_;
-};
 
 std::string FirstLines(const std::string& text, size_t count) {
   size_t end = 0;
