@@ -19,7 +19,7 @@ orrery_library(orrery_cli
     ctl/access_control.cc ctl/cert_command.cc ctl/compare_regions.cc ctl/config_control.cc ctl/control.cc
     ctl/gc_control.cc ctl/health_control.cc ctl/hot_control.cc ctl/keyspace_control.cc ctl/maintenance_control.cc ctl/member_control.cc
     ctl/operator_control.cc ctl/placement_control.cc ctl/region_control.cc ctl/status_control.cc ctl/store_control.cc
-    ctl/diagnostics_control.cc ctl/upgrade_control.cc
+    ctl/diagnostics_control.cc ctl/named_store.cc ctl/upgrade_control.cc
     serve/dev_command.cc serve/dev_security.cc serve/host_command.cc serve/shard_folders.cc
     serve/open_ports.cc serve/redis_command.cc serve/spawn_self.cc serve/store_command.cc serve/this_machine.cc
     serve/tikv_address.cc

@@ -17,6 +17,7 @@ namespace orrery::cli {
 struct PdArguments {
   SessionOptions session;
   uint64_t store = 0;
+  std::string store_name;  ///< An id or an address.
   uint64_t region = 0;
   uint64_t from = 0;
   uint64_t to = 0;

@@ -13,6 +13,7 @@
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
 #include "cli/common/pd_session.h"
+#include "cli/ctl/named_store.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/rpc/rpc_client.h"
@@ -29,7 +30,7 @@ constexpr Duration kSurveyAgainAfter = seconds(1);
 
 struct HealthArguments {
   SessionOptions session;
-  uint64_t store = 0;
+  std::string store;  ///< An id or an address.
   bool wait = false;
   bool no_wait = false;
   bool end = false;
@@ -91,9 +92,10 @@ Status PrintHealth(Session& session, HealthArguments& arguments) {
 }
 
 Status CheckCanStop(Session& session, HealthArguments& arguments) {
-  const StoreId store(arguments.store);
+  ORRERY_ASSIGN_OR_RETURN(const NamedStore named, FindNamedStore(session, arguments.store));
+  const StoreId store = named.id;
   std::vector<std::string> obstacles;
-  do {
+  while (!named.is_removed) {
     ORRERY_ASSIGN_OR_RETURN(const ClusterFindings findings, SurveyWithStore(session, store));
     obstacles.clear();
     for (const StoreId each : StoppingWith(session.cluster, store)) {
@@ -102,7 +104,8 @@ Status CheckCanStop(Session& session, HealthArguments& arguments) {
                                           : fmt::format("its host also runs store {}: {}", each.value(), obstacle));
       }
     }
-  } while (!obstacles.empty() && arguments.wait && PauseBeforeNextSurvey(session));
+    if (obstacles.empty() || !arguments.wait || !PauseBeforeNextSurvey(session)) break;
+  }
   arguments.exit_code = obstacles.empty() ? kExitOk : kExitRefused;
   if (session.json) {
     Print("{}\n", DumpJson({{"store", store.value()}, {"can_stop", obstacles.empty()}, {"obstacles", obstacles}}));
@@ -188,7 +191,8 @@ Result<std::vector<StoreId>> StoresToMaintain(Session& session, StoreId store, b
 }
 
 Status SetMaintenance(Session& session, HealthArguments& arguments) {
-  const StoreId store(arguments.store);
+  ORRERY_ASSIGN_OR_RETURN(const NamedStore named, FindNamedStore(session, arguments.store));
+  const StoreId store = named.id;
   ORRERY_ASSIGN_OR_RETURN(const std::vector<StoreId> stores, StoresToMaintain(session, store, !arguments.end));
   ORRERY_RETURN_IF_ERROR(AskAllForMaintenance(session, stores, !arguments.end));
   const bool waits = !arguments.end && !arguments.no_wait;
@@ -252,7 +256,7 @@ void AddHealthCommands(CLI::App& control, Action& action) {
       add(store, "maintenance", "Keep leaders off a store, also across its restarts", SetMaintenance);
   maintenance->add_flag("--end", arguments->end, "Let it lead again");
   maintenance->add_flag("--no-wait", arguments->no_wait, "Do not wait until it leads nothing")->excludes("--end");
-  for (CLI::App* verb : {can_stop, maintenance}) AddStoreOption(*verb, arguments->store, "--store", "Id of the store");
+  for (CLI::App* verb : {can_stop, maintenance}) AddNamedStoreOption(*verb, arguments->store);
 }
 
 }  // namespace orrery::cli

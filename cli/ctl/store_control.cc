@@ -5,6 +5,7 @@
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"
+#include "cli/ctl/named_store.h"
 #include "cli/ctl/placement_control.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
@@ -33,8 +34,8 @@ Status ListStores(const PdSession& session) {
   return Status::Ok();
 }
 
-Result<StoreDetail> Look(const PdSession& session) {
-  return session.Ask<StoreDetail>(PdAdminMethod::kShowStore, EncodePd(session.arguments.store));
+Result<StoreDetail> Look(const PdSession& session, StoreId store) {
+  return session.Ask<StoreDetail>(PdAdminMethod::kShowStore, EncodePd(store.value()));
 }
 
 nlohmann::json Json(const StoreDetail& store) {
@@ -51,8 +52,8 @@ std::string Progress(const StoreDetail& store) {
   return text;
 }
 
-Status ShowStore(const PdSession& session) {
-  ORRERY_ASSIGN_OR_RETURN(const StoreDetail store, Look(session));
+Status ShowStore(const PdSession& session, const NamedStore& named) {
+  ORRERY_ASSIGN_OR_RETURN(const StoreDetail store, Look(session, named.id));
   if (session.json()) {
     Print("{}\n", DumpJson(Json(store)));
     return Status::Ok();
@@ -84,10 +85,10 @@ std::string DrainProgress(const PdSession& session, StoreDetail store) {
 
 /// Until the store is empty, or the time is over since a replica last left it. Says how far it is whenever that
 /// changes.
-Status AwaitEmpty(const PdSession& session) {
+Status AwaitEmpty(const PdSession& session, StoreId id) {
   std::string said;
   for (Countdown countdown(session.session);;) {
-    ORRERY_ASSIGN_OR_RETURN(const StoreDetail store, Look(session));
+    ORRERY_ASSIGN_OR_RETURN(const StoreDetail store, Look(session, id));
     if (store.condition() == StoreCondition::kUp) return Status(StatusCode::kConflict, "the drain was cancelled");
     const std::string progress = session.json() ? DumpJson(Json(store)) : Progress(store);
     const std::string news = session.json() || store.moving == 0 ? progress : std::to_string(store.replicas);
@@ -105,15 +106,22 @@ Status AwaitEmpty(const PdSession& session) {
   }
 }
 
-Status DrainStore(const PdSession& session) {
-  ORRERY_RETURN_IF_ERROR(
-      session.pd.ChangeStore(PdMethod::kDrainStore, StoreId(session.arguments.store), session.until()));
-  return session.arguments.wait ? AwaitEmpty(session) : ShowStore(session);
+Status DrainStore(const PdSession& session, const NamedStore& store) {
+  if (store.is_removed) return ShowStore(session, store);
+  ORRERY_RETURN_IF_ERROR(session.pd.ChangeStore(PdMethod::kDrainStore, store.id, session.until()));
+  return session.arguments.wait ? AwaitEmpty(session, store.id) : ShowStore(session, store);
 }
 
-template <PdMethod method>
-Status ChangeStore(const PdSession& session) {
-  return session.pd.ChangeStore(method, StoreId(session.arguments.store), session.until());
+Status KeepStore(const PdSession& session, const NamedStore& store) {
+  return session.pd.ChangeStore(PdMethod::kKeepStore, store.id, session.until());
+}
+
+Status RemoveStore(const PdSession& session, const NamedStore& store) {
+  if (session.arguments.wait) {
+    ORRERY_ASSIGN_OR_RETURN(const StoreDetail detail, Look(session, store.id));
+    if (detail.condition() == StoreCondition::kDraining) ORRERY_RETURN_IF_ERROR(AwaitEmpty(session, store.id));
+  }
+  return session.pd.ChangeStore(PdMethod::kRemoveStore, store.id, session.until());
 }
 
 }  // namespace
@@ -121,18 +129,22 @@ Status ChangeStore(const PdSession& session) {
 void AddStoreCommands(CLI::App& control, Action& action, const std::shared_ptr<PdArguments>& arguments) {
   CLI::App* noun = control.add_subcommand("store", "List, stop, drain and remove stores");
   noun->require_subcommand(1);
-  const auto add = [&](const char* name, const char* help, PdCommand command) {
-    return AddPdCommand(*noun, action, arguments, name, help, std::move(command));
+  AddPdCommand(*noun, action, arguments, "list", "Every store, with how many replicas and leaders it has", ListStores);
+  const auto add = [&](const char* name, const char* help, Status (*command)(const PdSession&, const NamedStore&)) {
+    CLI::App* verb = AddPdCommand(*noun, action, arguments, name, help, [command](const PdSession& session) -> Status {
+      ORRERY_ASSIGN_OR_RETURN(const NamedStore store, FindNamedStore(session.session, session.arguments.store_name));
+      return command(session, store);
+    });
+    AddNamedStoreOption(*verb, arguments->store_name);
+    return verb;
   };
-  add("list", "Every store, with how many replicas and leaders it has", ListStores);
-  CLI::App* drain = add("drain", "Move everything off a store, and show the progress", DrainStore);
-  drain->add_flag("--wait", arguments->wait,
-                  "Wait until the store is empty; --timeout counts from the last replica that left");
-  for (CLI::App* verb : {drain, add("show", "One store: its state, and what a drain waits for", ShowStore),
-                         add("keep", "Cancel a drain", ChangeStore<PdMethod::kKeepStore>),
-                         add("remove", "Remove a store that has been drained", ChangeStore<PdMethod::kRemoveStore>)}) {
-    AddStoreOption(*verb, arguments->store, "--store", "Id of the store");
-  }
+  add("drain", "Move everything off a store, and show the progress", DrainStore)
+      ->add_flag("--wait", arguments->wait,
+                 "Wait until the store is empty; --timeout counts from the last replica that left");
+  add("show", "One store: its state, and what a drain waits for", ShowStore);
+  add("keep", "Cancel a drain", KeepStore);
+  add("remove", "Remove a store that has been drained", RemoveStore)
+      ->add_flag("--wait", arguments->wait, "First wait for its drain to end, as `drain --wait` does");
 }
 
 }  // namespace orrery::cli
