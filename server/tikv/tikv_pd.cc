@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "api/cluster_api.h"
+#include "api/kv_api.h"
 #include "api/proto/schedulerpb.pb.h"
 #include "client/pd_client.h"
 #include "pd/pd_machine.h"
@@ -9,6 +11,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
+#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/tikv/tikv_pd_add.h"
 
@@ -16,6 +19,8 @@ namespace orrery {
 namespace {
 
 constexpr size_t kRequestsMax = 4096;
+constexpr char kGetMembersPath[] = "/pdpb.PD/GetMembers";
+constexpr char kIsBootstrappedPath[] = "/pdpb.PD/IsBootstrapped";
 /// For timestamps, which clients ask for again and again.
 constexpr TunableDuration kPatience("timeout.server.tikv.timestamps", seconds(3), milliseconds(5));
 
@@ -69,10 +74,10 @@ TikvPd::TikvPd(const Parts& parts, TikvApi api)
                 .refusal = "too many concurrent requests"} {}
 
 void TikvPd::AddMethods(GrpcMethods& methods) {
-  Add(methods, "/pdpb.PD/GetMembers", &TikvPd::GetMembers);
+  Add(methods, kGetMembersPath, &TikvPd::GetMembers);
   Add(methods, "/pdpb.PD/GetClusterInfo", &TikvPd::GetClusterInfo);
   Add(methods, "/pdpb.PD/GetMinTS", &TikvPd::GetMinTs);
-  Add(methods, "/pdpb.PD/IsBootstrapped", &TikvPd::IsBootstrapped);
+  Add(methods, kIsBootstrappedPath, &TikvPd::IsBootstrapped);
   Add(methods, "/pdpb.PD/AllocID", &TikvPd::AllocId);
   Add(methods, "/pdpb.PD/GetStore", &TikvPd::GetStore);
   Add(methods, "/pdpb.PD/GetAllStores", &TikvPd::GetAllStores);
@@ -123,7 +128,49 @@ std::vector<TikvPd::Member> TikvPd::Members() const {
   return members;
 }
 
+/// The client has been admitted here, so the store asks in its own name. It asks only a process that has just proved
+/// that it leads, so a request cannot go round in circles.
+Status TikvPd::AskLeaderFor(const char* path, google::protobuf::MessageLite& response) {
+  constexpr Duration kAskLeaderTimeout = milliseconds(2500);  // Clients wait three seconds.
+  const Deadline deadline = Deadline::After(parts_.runtime.clock.Now(), kAskLeaderTimeout);
+  const auto ask = [&]() -> Result<clusterpb::ForwardResponse> {
+    const Bytes of_driver = Encode(ChecksumRequest{.region = kPdRegion});
+    ORRERY_ASSIGN_OR_RETURN(const Bytes answer, parts_.client.Ask(KvMethod::kMembers, of_driver, deadline));
+    ORRERY_ASSIGN_OR_RETURN(const MembersResponse group, Decode<MembersResponse>(answer));
+    clusterpb::ForwardRequest request;
+    request.set_listener(PdDoorOf(api_));
+    request.set_path(path);
+    request.set_caller_store(parts_.config.store.value());
+    const Endpoint leader{NodeIdOf(group.leader_store)};
+    ORRERY_ASSIGN_OR_RETURN(const Bytes reply,
+                            parts_.rpc.Call(leader, ClusterMethod::kForward, request.SerializeAsString(), deadline));
+    return ParseClusterMessage<clusterpb::ForwardResponse>(reply);
+  };
+  const Result<clusterpb::ForwardResponse> forwarded = ask();
+  if (!forwarded.ok() || forwarded->messages_size() != 1 || !response.ParseFromString(forwarded->messages(0))) {
+    return Status(StatusCode::kUnavailable,
+                  "no leader: this process is not a member, and could not ask one: " +
+                      (forwarded.ok() ? forwarded->status_message() : forwarded.status().ToString()));
+  }
+  ORRERY_PROBE(parts_.runtime.probes, "server.pd.members_forwarded");
+  return Status::Ok();
+}
+
+Result<std::vector<TikvPd::Member>> TikvPd::ReachableMembers() {
+  std::vector<Member> members = Members();
+  if (members.empty()) {
+    pdpb::GetMembersResponse of_leader;
+    ORRERY_RETURN_IF_ERROR(AskLeaderFor(kGetMembersPath, of_leader));
+    for (const pdpb::Member& member : of_leader.members()) {
+      for (const std::string& url : member.client_urls()) members.push_back({StoreId(member.member_id()), url});
+    }
+  }
+  std::erase_if(members, [](const Member& member) { return member.url.empty(); });
+  return members;
+}
+
 Status TikvPd::GetMembers(const pdpb::GetMembersRequest&, pdpb::GetMembersResponse& response) {
+  if (State() == nullptr) return AskLeaderFor(kGetMembersPath, response);
   AwaitLeader([this] {
     const Peer* peer = parts_.store.Find(kPdRegion);
     return peer != nullptr && peer->initialised() && peer->Leader().store.valid();
@@ -184,6 +231,7 @@ Result<Timestamp> TikvPd::ForwardTso(uint32_t count) {
 
 Status TikvPd::IsBootstrapped(const pdpb::IsBootstrappedRequest&, pdpb::IsBootstrappedResponse& response) {
   const PdState* state = State();
+  if (state == nullptr && AskLeaderFor(kIsBootstrappedPath, response).ok()) return Status::Ok();
   response.set_bootstrapped(state != nullptr && !state->cluster().founding.empty());
   return Status::Ok();
 }
@@ -243,8 +291,8 @@ Status TikvPd::LoadKeyspace(const keyspacepb::LoadKeyspaceRequest& request,
 
 Status TikvPd::MemberList(const etcdserverpb::MemberListRequest&, etcdserverpb::MemberListResponse& response) {
   response.mutable_header()->set_member_id(parts_.config.store.value());
-  for (const Member& member : Members()) {
-    if (member.url.empty()) continue;
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<Member> members, ReachableMembers());
+  for (const Member& member : members) {
     etcdserverpb::Member& out = *response.add_members();
     out.set_id(member.store.value());
     out.set_name("store-" + ToString(member.store));

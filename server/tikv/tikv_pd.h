@@ -24,7 +24,8 @@ struct Runtime;
 
 /// pdpb.PD, and what clients ask beside it, for one version of the API. Every member of the
 /// placement driver answers; those who do not lead say who does, forward requests for timestamps, and refuse the rest
-/// unless the client asks for forwarding (CallForwarder). Owned by the node.
+/// unless the client asks for forwarding (CallForwarder). A store that is no member forwards the questions with which
+/// clients find the members, too. Owned by the node.
 class TikvPd {
  public:
   /// All of them outlive it.
@@ -110,7 +111,12 @@ class TikvPd {
     StoreId store;
     std::string url;  ///< Empty: it has no address for this version of the API.
   };
+  /// As this process's replica has them; empty while it is no member.
   std::vector<Member> Members() const;
+  /// Those with an address, also where this process is no member. kUnavailable. May suspend.
+  Result<std::vector<Member>> ReachableMembers();
+  /// Has the leader answer a method of pdpb.PD whose request is empty. kUnavailable. Suspends.
+  Status AskLeaderFor(const char* path, google::protobuf::MessageLite& response);
   /// What the log holds, as far as this member has it; null while it is no member.
   const PdState* State() const;
   template <class Out>

@@ -186,8 +186,7 @@ Bytes TikvPd::MembersPage() {
 
 Bytes TikvPd::HealthPage() {
   Json json = Json::array();
-  for (const Member& member : Members()) {
-    if (member.url.empty()) continue;
+  for (const Member& member : ReachableMembers().value_or(std::vector<Member>())) {
     const Deadline deadline = Deadline::After(parts_.runtime.clock.Now(), kPingPatience);
     const std::string address = member.url.substr(member.url.find("//") + 2);
     const bool answers = member.store == parts_.config.store ||

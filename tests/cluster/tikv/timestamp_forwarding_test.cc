@@ -1,3 +1,4 @@
+#include "api/proto/etcdserverpb.pb.h"
 #include "api/timestamp.h"
 #include "tests/cluster/tikv/routing_client.h"
 
@@ -55,6 +56,33 @@ TEST_CASE("Timestamp forwarding: every member serves increasing timestamps unles
     cluster.world().Heal(partition);
   }
   CHECK(cluster.ProbeCount("server.pd.timestamps_forwarded") > 0);
+}
+
+TEST_CASE("Timestamp forwarding: a store that is no member names the members, and serves timestamps") {
+  const auto open_pd_port = [](StoreConfig& config) {
+    const std::string& own = config.doors.at(kTikvDoor);
+    config.doors[kPdDoor] = own.substr(0, own.rfind(':')) + faults::kPdTxnPort;
+  };
+  Cluster cluster({.stores = 4, .placement = true, .tikv_doors = true, .configure = open_pd_port});
+  REQUIRE(cluster.Initialise().ok());
+  REQUIRE(cluster.Put("first", "1").ok());
+  REQUIRE(cluster.Run([&](KvClient&, AdminClient&) {
+    RoutingClient client(cluster);
+    client.Sleep(seconds(5));
+    const auto ask = [&](uint64_t store, const char* path) { return client.Send(store, faults::kPdTxnPort, path, {""}); };
+    const auto members = ask(4, "/pdpb.PD/GetMembers").As<pdpb::GetMembersResponse>();
+    CHECK(members.members_size() == kStores);
+    CHECK(members.has_leader());
+    CHECK(members.SerializeAsString() == ask(1, "/pdpb.PD/GetMembers").messages.at(0));
+    CHECK(ask(4, "/etcdserverpb.Cluster/MemberList").As<etcdserverpb::MemberListResponse>().members_size() == kStores);
+    CHECK(ask(4, "/pdpb.PD/IsBootstrapped").As<pdpb::IsBootstrappedResponse>().bootstrapped());
+    uint64_t newest = 0;
+    CheckTimestampsAt(client, 4, newest);
+  }));
+  cluster.world().Partition({NodeId(4)}, {NodeId(1), NodeId(2), NodeId(3)});
+  REQUIRE(cluster.Run([&](KvClient&, AdminClient&) {
+    CHECK(RoutingClient(cluster).Send(4, faults::kPdTxnPort, "/pdpb.PD/GetMembers", {""}).status == "14");
+  }));
 }
 
 }  // namespace orrery::tikv_scene
