@@ -4,7 +4,7 @@ orrery_library(orrery_pd
     config.cc records.cc command.cc pd_state.cc pd_machine.cc decisions.cc gc.cc keyspaces.cc settings.cc version_decisions.cc
     access_decisions.cc timeline.cc timestamp_oracle.cc id_pool.cc resolved_marks.cc
     shards.cc store_sets.cc topology.cc region_index.cc cluster_view.cc operator.cc operator_safety.cc operators.cc
-    outlook.cc placement.cc repair_queue.cc planner.cc requests.cc coordinator.cc
+    outlook.cc placement.cc repair_queue.cc planner.cc requests.cc coordinator.cc member_plan.cc
     plan_lost.cc plan_missing.cc plan_down.cc plan_drain.cc plan_surplus.cc plan_labels.cc plan_leaders.cc plan_balance.cc
     plan_hot.cc plan_merge.cc etcd/etcd_command.cc etcd/etcd_history.cc etcd/etcd_state.cc
   LIBRARIES orrery_region orrery_access_api orrery_pd_api orrery_api orrery_base)
@@ -16,7 +16,7 @@ orrery_test(orrery_pd_test
   SOURCES
     records_test.cc region_map_test.cc pd_state_test.cc decisions_test.cc timestamp_oracle_test.cc
     operators_test.cc planner_test.cc convergence_test.cc
-    policy_test.cc region_index_test.cc resolved_marks_test.cc scale_test.cc timeline_test.cc
+    member_plan_test.cc policy_test.cc region_index_test.cc resolved_marks_test.cc scale_test.cc timeline_test.cc
   LIBRARIES orrery_pd_testing)
 orrery_test(orrery_pd_properties_test
   SOURCES decision_properties_test.cc store_lifecycle_test.cc

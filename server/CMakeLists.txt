@@ -29,7 +29,7 @@ orrery_library(orrery_server
   SOURCES
     node.cc node/store_data.cc node/store_protocols.cc node/store_services.cc node_metrics.cc readiness.cc status_pages.cc
     store/admin_service.cc store/region_error.cc store/region_service.cc store/region_weight.cc store/store_agent.cc
-    store/driver_placement.cc store/duplicate_search.cc store/static_placement.cc
+    store/driver_placement.cc store/duplicate_search.cc store/pd_member_keeper.cc store/static_placement.cc
     store/disk_watch.cc store/lease_settings_check.cc store/process_service.cc store/store_reporter.cc store/version_gate.cc
     store/admission.cc store/maintenance_service.cc store/merge_driver.cc store/merge_service.cc store/orphan_remover.cc
     store/space_watch.cc store/traffic/load_meter.cc

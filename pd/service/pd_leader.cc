@@ -331,7 +331,8 @@ Status PdLeader::RemoveStore(StoreId store) {
   if (!leads()) return NotLeading();
   if (leadership_->region().MemberOn(store) != nullptr) {
     return Status(StatusCode::kConflict, "the process of store " + ToString(store) +
-                                             " holds the placement driver: take it away first, with ctl member");
+                                             " holds the placement driver: take it away first, with " +
+                                             (facts_.moves_members ? "ctl store drain --wait" : "ctl member"));
   }
   // A region whose record was refused by the log does not report again while it sleeps.
   const auto unrecorded = [this](const PdState& state) {

@@ -98,7 +98,14 @@ Result<StoreDetail> PdLeader::ShowStore(StoreId store) const {
                      .replicas = progress.replicas,
                      .moving = progress.moving,
                      .blocked = {}};
-  if (view.record.state == StoreState::kDraining) detail.blocked = std::move(progress.blocked);
+  if (view.record.state != StoreState::kDraining) return detail;
+  detail.blocked = std::move(progress.blocked);
+  if (facts_.moves_members && leadership_->region().MemberOn(store) != nullptr) {
+    ++detail.replicas;
+    detail.blocked.emplace_back(
+        "the placement driver moves its member once the others are caught up, and a healthy store on a host without a "
+        "member can take it; `ctl member remove` does without one");
+  }
   return detail;
 }
 

@@ -63,7 +63,8 @@ std::optional<PdLeader> StoreData::MakePdLeader() {
                       .config = {.silent_after = std::chrono::floor<seconds>(placement.silent_after),
                                  .down_after = std::chrono::floor<seconds>(placement.down_after)},
                       .split_bytes = placement.split_bytes,
-                      .load_window = config().options.load_window},
+                      .load_window = config().options.load_window,
+                      .moves_members = placement.plans && placement.pd_members > 0},
       [this]() -> const PdState& { return store_.Find(kPdRegion)->machine_as<PdMachine>().state(); },
       [this](const std::set<StoreId>& voters, bool waits_for_all) {
         return listener().ReadClocks(voters, waits_for_all);

@@ -53,6 +53,13 @@ void DriverPlacement::RegisterAt(RpcServer& server) {
 }
 
 void DriverPlacement::Start() {
+  if (const PlacementConfig& placement = parts_.config.placement; placement.plans && placement.pd_members > 0) {
+    members_.emplace(PdMemberKeeper::Parts{.runtime = parts_.runtime,
+                                           .store = parts_.store,
+                                           .leader = parts_.leader,
+                                           .gate = parts_.gate,
+                                           .wanted = placement.pd_members});
+  }
   if (!parts_.config.stores_data) {
     clock_ = parts_.runtime.domain.Spawn("driver's clock", [this] { FollowTime(); });
     return;

@@ -8,6 +8,7 @@
 #include "runtime/fiber/task.h"
 #include "runtime/rpc/rpc_client.h"
 #include "server/store/known_cluster.h"
+#include "server/store/pd_member_keeper.h"
 #include "server/store/store_agent.h"
 
 namespace orrery {
@@ -65,6 +66,7 @@ class DriverPlacement {
   PdService service_;
   std::optional<MergeDriver> merges_;
   std::optional<StoreAgent> agent_;
+  std::optional<PdMemberKeeper> members_;  ///< With placement.pd_members.
   Task clock_;
 };
 
