@@ -95,6 +95,38 @@ TEST_CASE("Cluster configuration: TLS needs a certificate and its key") {
   CHECK(parse("[tls]\ncert = \"c\"\n").status().message() == "c.toml:6: tls.cert: unknown key");
 }
 
+TEST_CASE("Cluster configuration: certificates are optional only where access control asks for passwords") {
+  const std::string secure =
+      "cluster_id = 7\ncluster_tls.directory = 'd'\n"
+      "store = [{id = 1, address = 'a:1', tikv_address = 'a:2', roles = ['store', 'pd']}]\n";
+  const std::string guarded = secure + "auth.required = true\ntls.directory = 'd'\n";
+  const auto refuses = [](const std::string& text, const char* words) {
+    return ErrorOf(text).find(words) != std::string::npos;
+  };
+  const Result<ClusterConfig> good = ParseClusterConfig(
+      guarded + "tls.status = true\ntls.optional_at = ['status', 'redis']\nauth.public_metrics = true\n", "c");
+  REQUIRE(good.ok());
+  const StoreConfig store = good->ForStore(StoreId(1), StartMode::kNew).value();
+  CHECK((store.tls.wanted() && store.tls.has_ca() && store.auth.public_metrics));
+  CHECK((store.tls.optional_at_status && store.tls.optional_at_redis));
+  CHECK_FALSE(ParseClusterConfig(guarded + "tls.optional_at = ['redis']", "c")->tls.optional_at_status);
+  CHECK(refuses(guarded + "tls.optional_at = ['tikv']", "tls.optional_at: \"tikv\" takes no passwords"));
+  CHECK(refuses(guarded + "tls.optional_at = ['status']", "set tls.status = true"));
+  CHECK(refuses(guarded + "tls.key = 'k'", "tls.certificate: is missing"));
+  CHECK(refuses(secure + "tls = {directory = 'd', optional_at = ['redis']}", "tls.optional_at: needs auth.required"));
+  CHECK(refuses(secure + "tls = {certificate = 'c', key = 'k', optional_at = ['redis']}", "no effect without tls.ca"));
+  CHECK(refuses(secure + "tls.directory = ''", "tls.directory: is empty"));
+  CHECK(refuses(secure + "auth.public_metrics = true", "auth.public_metrics: has no effect without auth.required"));
+}
+
+TEST_CASE("Cluster configuration: the placement driver keeps an odd number of members, or leaves them alone") {
+  const std::string text = "cluster_id = 7\nstore = [{id = 1, address = 'a:1', roles = ['store', 'pd']}]\n";
+  CHECK(ParseClusterConfig(text, "c")->placement.pd_members == 0);
+  CHECK(ParseClusterConfig(text + "placement.pd_members = 5", "c")->placement.pd_members == 5);
+  CHECK(ErrorOf(text + "placement.pd_members = 4").starts_with("cluster.toml:3: placement.pd_members: must be odd"));
+  CHECK(ErrorOf(text + "placement.pd_members = 11").starts_with("cluster.toml:3: placement.pd_members: is 11"));
+}
+
 TEST_CASE("Cluster configuration: [cluster_tls] needs a directory or all three files, and requires TLS by default") {
   const std::string store = "cluster_id = 7\n[[store]]\nid = 1\naddress = \"a:1\"\n";
   const auto parse = [&](const std::string& keys) { return ParseClusterConfig(store + "[cluster_tls]\n" + keys, "c"); };

@@ -31,11 +31,50 @@ class Health(ClusterCase):
 
         self.until(f"{kind} with exit code {code}", found)
 
-    def is_ready(self, store):
+    def is_ready(self, store, path="/ready"):
         try:
-            return bool(self.cluster.page(store, "/ready"))
-        except urllib.error.HTTPError:
+            return bool(self.cluster.page(store, path))
+        except urllib.error.URLError:  # Also while it does not listen yet.
             return False
+
+    def test_an_update_that_waits_for_caught_up_keeps_a_majority(self):
+        cluster = self.found("[raft]\nlog_entries_max = 4\nlog_entries_min = 0\nsnapshot_bytes_per_second = '64KiB'\n")
+        rows = self.folder / "rows.tsv"
+        rows.write_text("".join(f"k{row}\t{os.urandom(500).hex()}\n" for row in range(600)))
+        cluster.stop(3, kill=False)
+        self.orrery("kv", "load", "--format", "tsv", rows)
+
+        def log_is_cut():
+            self.orrery("kv", "put", "k1", "1")
+            sizes = [re.search(rb"\norrery_raft_log_bytes (\d+)", cluster.page(store, "/metrics"))[1] for store in (1, 2)]
+            return max(map(int, sizes)) < 100_000
+
+        self.until("store 3 needs a snapshot", log_is_cut)
+        cluster.start(3, log=self.folder / "restarted.log")
+        self.until("store 3 has caught up", lambda: self.is_ready(3, "/caught-up"))
+        raw = self.regions()[0]["region"]
+        self.assertRegex((self.folder / "restarted.log").read_text(), rf"region {raw}\b.*: installed as of")
+        cluster.stop(2, kill=False)
+        self.orrery("kv", "put", "k1", "2")
+
+    def test_a_member_is_drained_and_removed_by_its_address_and_that_can_be_repeated(self):
+        self.cluster = cluster = self.define(4, "[placement]\npd_members = 3\n", options=["--share", 4])
+        del cluster.tables[4]["roles"]
+        cluster.write_config()
+        cluster.found()
+        address = cluster.tables[1]["address"]
+        self.assertEqual(cluster.ctl("store", "can-stop", "--store", address, "--wait")["store"], 1)
+        self.assertEqual(self.attempt("store", "remove", "--store", address, "--wait")[0], 6)
+        cluster.ctl_text("store", "drain", "--store", address, "--wait")
+        self.assertEqual(sorted(member["store"] for member in cluster.ctl("member", "list")["members"]), [2, 3, 4])
+        cluster.stop(1, kill=False)
+        for _ in range(2):
+            for verb in ("drain", "remove", "can-stop"):
+                cluster.ctl_text("store", verb, "--store", address, "--wait")
+        self.assertEqual(cluster.ctl("store", "show", "--store", address)["state"], "tombstone")
+        for verb in ("drain", "remove", "can-stop"):
+            codes = [self.attempt("store", verb, "--store", name)[0] for name in ("db9:7700", "db9", "db9:x", "0")]
+            self.assertEqual(codes, [2, 1, 1, 1], verb)
 
     def test_each_problem_is_named_with_an_exit_code_and_ends_with_its_cause(self):
         cluster = self.found(launcher=FaultyCluster)

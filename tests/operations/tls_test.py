@@ -1,6 +1,8 @@
 """Mutual TLS on real processes: `orrery cert`, `dev --secure`, the rolling change, reloads, refusals and warnings."""
 
+import base64
 import contextlib
+import http.client
 import itertools
 import json
 import re
@@ -14,8 +16,9 @@ import tomllib
 
 import wire
 from cluster_case import BUILD, ORRERY, ClusterCase, main
-from clusters import PATIENCE_SECONDS, DevCluster
+from clusters import PATIENCE_SECONDS, DevCluster, cluster_file
 from common import capture, free_ports, must, start, stop
+from resp import Redis
 
 USAGE, UNKNOWN, REFUSED = 1, 4, 6
 
@@ -71,7 +74,9 @@ class CertCommand(TlsCase):
                          {"ca.key": 0o600, "store-2.key": 0o600, "user-root.key": 0o600})
         verify = ["openssl", "verify", "-x509_strict", "-CAfile", certs / "ca.pem", "-purpose"]
         must([*verify, "sslserver", "-verify_hostname", "db.example", "-verify_ip", "10.0.0.2", certs / "store-2.pem"], "verify")
-        must([*verify, "sslclient", certs / "store-2.pem", certs / "user-root.pem"], "verify")
+        cert("store", "--any", "--dir", certs, "--host", "*.db.example")
+        must([*verify, "sslserver", "-verify_hostname", "db7.db.example", certs / "store-any.pem"], "verify")
+        must([*verify, "sslclient", certs / "store-2.pem", certs / "store-any.pem", certs / "user-root.pem"], "verify")
 
     def test_nothing_is_overwritten_and_bad_input_writes_nothing(self):
         certs = make_certificates(self.folder / "certs", [1, 2])
@@ -82,10 +87,106 @@ class CertCommand(TlsCase):
         for name in ("../root", "", "a b", "x" * 49):
             self.refused(USAGE, "is no user name", "cert", "user", name, "--dir", certs)
         self.refused(USAGE, "without a port", "cert", "store", "--id", 3, "--host", "db:7700", "--dir", certs)
+        self.refused(USAGE, "or --any for one that serves all", "cert", "store", "--dir", certs)
+        self.refused(USAGE, "excludes", "cert", "store", "--any", "--id", 3, "--dir", certs)
         self.refused(USAGE, "--days", "cert", "store", "--id", 3, "--days", 0, "--dir", certs)
         self.refused(USAGE, "`orrery cert ca` creates a CA", "cert", "user", "a", "--dir", self.folder / "none")
         self.assertEqual({path: path.read_bytes() for path in certs.iterdir()}, before)
         self.assertEqual(list(self.folder.iterdir()), [certs])
+
+
+class OneFileForAll(TlsCase):
+    """Each store runs in a folder of its own, as on its own machine, where `certs` has only what that machine gets."""
+
+    SETTINGS = ("[cluster_tls]\ndirectory = 'certs'\n[tls]\ndirectory = 'certs'\nstatus = true\n"
+                "optional_at = ['status', 'redis']\n[auth]\nrequired = true\n")
+
+    def machine(self, name, files):
+        certs = self.folder / name / "certs"
+        certs.mkdir(parents=True)
+        for source, target in files.items():
+            shutil.copy(self.certs / source, certs / target)
+        return certs.parent
+
+    def get(self, store, path, stem=None, login=None, key="status_address"):
+        connection = http.client.HTTPSConnection("127.0.0.1", self.cluster.port(store, key), timeout=PATIENCE_SECONDS,
+                                                 context=tls_context(self.certs / "ca.pem", stem))
+        with contextlib.closing(connection):
+            headers = {"Authorization": "Basic " + base64.b64encode(login).decode()} if login else {}
+            connection.request("GET", path, headers=headers)
+            response = connection.getresponse()
+            return response.status, response.read().decode(errors="replace")
+
+    def ctl(self, *words, cwd):
+        return capture([ORRERY, "ctl", *words, "-c", self.cluster.config, "--timeout", 60], PATIENCE_SECONDS, cwd=cwd)
+
+    def test_one_file_serves_every_machine_and_admits_probes_and_passwords(self):
+        self.certs = make_certificates(self.folder / "certs", [1])
+        cert("store", "--any", "--dir", self.certs)
+        cert("user", "alice", "--dir", self.certs)
+        self.cluster = cluster = self.define(4, self.SETTINGS, options=["--share", 4])
+        # Store 4 is no member of the placement driver, and its file does not list the members' ports.
+        del cluster.tables[4]["roles"]
+        unlisted = {store: table if store == 4 else {key: table[key] for key in ("address", "roles")}
+                    for store, table in cluster.tables.items()}
+        cluster.write_config()
+        secret = {"ca.pem": "ca.crt", "store-any.pem": "tls.crt", "store-any.key": "tls.key"}
+        own, shared = ({name: name for name in ("ca.pem", f"store-{who}.pem", f"store-{who}.key")} for who in (1, "any"))
+        for store, files in ((1, own), (2, shared), (3, secret)):
+            cluster.start(store, "--new", cwd=self.machine(f"db{store}", files))
+        public = self.write("public.toml", cluster_file(unlisted, self.SETTINGS + "public_metrics = true\n"))
+        cluster.start(4, "--new", cwd=self.machine("db4", shared), config=public)
+        admin = self.machine("admin", {"ca.pem": "ca.crt", "user-root.pem": "tls.crt", "user-root.key": "tls.key"})
+        for line in ("init --wait-for-all", "role create data", "role grant data read,write",
+                     f"user create alice --role data --password-file {self.write('password', 'secret')}", "user sync"):
+            done = self.ctl(*line.split(), cwd=admin)
+            self.assertEqual(done.exit_code, 0, f"{line}: {done.errors}")
+        self.assertIn("user-alice.pem", self.ctl("tso", "--user", "alice", cwd=admin).errors)
+        self.assertEqual(self.ctl("role", "create", "more", cwd=self.folder / "db3").exit_code, 0)
+        logs = "".join(cluster.log(store).read_text() for store in cluster.stores)
+        self.assertIn("[audit] any store: create role more", logs)
+        self.check_pages()
+        self.check_redis()
+        self.check_refused_handshakes()
+        status, page = self.get(4, "/pd/api/v1/stores", self.certs / "user-root", key="pd_v2_address")
+        self.assertEqual((status, json.loads(page)["count"]), (200, 4))
+
+    def check_pages(self):
+        for store in self.cluster.stores:
+            self.until("it has caught up", lambda store=store: self.get(store, "/caught-up")[0] == 200)
+            self.assertEqual([self.get(store, path)[0] for path in ("/health", "/ready")], [200, 200])
+        listed = self.get(1, "/", self.certs / "user-alice")[1].split()
+        self.assertIn("/caught-up", listed)
+        for path in {*listed, "/", "/ui/cluster", "/ui/regions", "/metrics/", "/unlisted"} - {"/health", "/ready", "/caught-up"}:
+            self.assertEqual([self.get(store, path)[0] for store in (1, 4)], [401, 200 if path == "/metrics" else 401], path)
+        self.assertEqual([self.get(1, "/status", login=login)[0] for login in (b"alice:secret", b"alice:wrong", b"root:")],
+                         [200, 401, 401])
+        version, commit = re.match(r"orrery (\S+) \(commit ([^,]+),", must([ORRERY, "--version"], "orrery")).groups()
+        self.assertIn(f'orrery_build_info{{version="{version}",commit="{commit}"}} 1\n', self.get(4, "/metrics")[1])
+
+    def check_redis(self):
+        port, ca = self.cluster.redis_port(3), self.certs / "ca.pem"
+        with Redis(port, tls_context(ca, self.certs / "user-root")) as root:
+            self.assertEqual(root("SET", "k", "v"), "OK")
+            commands = {row[0]: row[1] for row in root("COMMAND")}
+        self.assertGreater(len(commands), 100)
+        with Redis(port, tls_context(ca)) as redis:
+            for name, arity in commands.items():
+                if name not in ("auth", "hello", "quit", "reset") and abs(arity) <= 10:
+                    self.assertRegex(redis(name, *["k"] * (abs(arity) - 1)), "^-NOAUTH ", name)
+            for words in (["AUTH", ""], ["AUTH", "default", ""], ["AUTH", "root", ""], ["AUTH", "alice", "wrong"], ["HELLO", 3]):
+                self.assertRegex(redis(*words), "^-", words)
+            self.assertEqual([redis("AUTH", "alice", "secret"), redis("GET", "k"), redis("RESET")], ["OK", "v", "RESET"])
+            self.assertRegex(redis("GET", "k"), "^-NOAUTH ")
+
+    def check_refused_handshakes(self):
+        stranger = make_certificates(self.folder / "stranger", []) / "user-root"
+        attempts = [(key, None, "CERTIFICATE_REQUIRED") for key in ("address", "tikv_address", "pd_v2_address")]
+        for key, stem, alert in attempts + [(key, stranger, "UNKNOWN_CA") for key in ("status_address", "redis_address")]:
+            with wire.Peer(self.cluster.port(2, key)) as peer, self.assertRaisesRegex(ssl.SSLError, alert, msg=key):
+                peer.socket.settimeout(PATIENCE_SECONDS)
+                peer.socket = tls_context(self.certs / "ca.pem", stem).wrap_socket(peer.socket)
+                peer.socket.recv(1)
 
 
 class SecureDev(TlsCase):
