@@ -26,8 +26,10 @@ if(NOT ORRERY_QUICK)  # That build has no objects that belong to one library.
     DEFINITIONS ORRERY_CLIENT_LIBRARIES="${client_libraries}")
 endif()
 
+# ClusterClient, all but Open, which the simulator defines for itself.
+orrery_library(orrery_blocking_client SOURCES blocking/cluster_client.cc LIBRARIES orrery_client PACKAGED)
 orrery_library(orrery_cluster_client
-  SOURCES blocking/cluster_client.cc blocking/client_loop.cc
-  LIBRARIES orrery_client orrery_real
+  SOURCES blocking/threaded_loop.cc
+  LIBRARIES orrery_blocking_client orrery_real
   PACKAGED)
 include(blocking/package.cmake)

@@ -1,17 +1,18 @@
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
+#include <string>
 
 #include "client/blocking/cluster_client.h"
 #include "client/kv_client.h"
 #include "client/transaction.h"
-#include "runtime/real/loop_thread.h"
 
 namespace orrery {
 
-/// A ClusterClient's clients on a LoopThread, where each call runs on a fiber. Its destructor gives the work behind
-/// commits a moment to finish, and requires that no Run is under way.
+/// Where the calls of a ClusterClient run: on a thread of its own in a program, on the caller's fiber in the simulator.
+/// It is also the client's only source of time and randomness. To wait is to block or to suspend, accordingly.
 class ClientLoop {
  public:
   struct Clients {
@@ -23,22 +24,19 @@ class ClientLoop {
   };
   using Job = std::function<void(const Clients&)>;
 
-  /// kInvalidArgument naming an option.
-  static Result<std::unique_ptr<ClientLoop>> Start(const ClusterClientOptions& options);
+  /// A client that owns `loop`. `timeout` is that of the loop's deadlines.
+  static ClusterClient MakeClient(std::unique_ptr<ClientLoop> loop, std::chrono::milliseconds timeout,
+                                  ClusterId cluster);
+  virtual ~ClientLoop() = default;
 
-  /// Blocks until `job`, which may suspend, has returned. From any thread but the loop's.
-  void Run(const Job& job);
+  /// Waits until `job`, which may suspend, has returned. Not from a job.
+  virtual void Run(const Job& job) = 0;
   /// Why stores could not be reached, each after "; ". From a job.
-  std::string ConnectErrors() const;
-
- private:
-  class CallNode;
-
-  ClientLoop(std::shared_ptr<RealProcess> process, const ClusterClientOptions& options);
-
-  const std::shared_ptr<RealProcess> process_;
-  CallNode* node_ = nullptr;  ///< Of the loop, and only for it.
-  LoopThread thread_;
+  virtual std::string ConnectErrors() const = 0;
+  /// Monotonic time, since any origin. Not from a job.
+  virtual Duration Now() = 0;
+  /// Waits for a random span of at most `longest`. Not from a job.
+  virtual void PauseUpTo(Duration longest) = 0;
 };
 
 }  // namespace orrery

@@ -1,7 +1,6 @@
 #include "client/blocking/cluster_client.h"
 
 #include <algorithm>
-#include <random>
 
 #include "client/blocking/client_loop.h"
 #include "client/feed/change_feed.h"
@@ -64,10 +63,10 @@ struct ClusterClient::Transaction::Impl {
   std::unique_ptr<orrery::Transaction> transaction;
 };
 
-Result<ClusterClient> ClusterClient::Open(const ClusterClientOptions& options) {
-  ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<ClientLoop> loop, ClientLoop::Start(options));
-  return ClusterClient(std::make_shared<Impl>(
-      Impl{.loop = std::move(loop), .timeout = options.timeout, .cluster = ClusterId(options.cluster_id)}));
+ClusterClient ClientLoop::MakeClient(std::unique_ptr<ClientLoop> loop, std::chrono::milliseconds timeout,
+                                     ClusterId cluster) {
+  using Impl = ClusterClient::Impl;
+  return ClusterClient(std::make_shared<Impl>(Impl{.loop = std::move(loop), .timeout = timeout, .cluster = cluster}));
 }
 
 Result<std::optional<std::string>> ClusterClient::Get(std::string_view key) const {
@@ -110,15 +109,15 @@ Result<ClusterClient::Transaction> ClusterClient::Begin() const {
 
 Status ClusterClient::Atomically(const std::function<Status(Transaction&)>& body) const {
   if (!body) return Status(StatusCode::kInvalidArgument, "the function given to Atomically is empty");
-  const auto give_up = std::chrono::steady_clock::now() + impl_->timeout;
+  ClientLoop& loop = *impl_->loop;
+  const Duration give_up = loop.Now() + impl_->timeout;
   // Random pauses that grow with the contention: otherwise the losers' attempts keep everybody from committing.
-  std::minstd_rand random(std::random_device{}());
   for (Duration pause = milliseconds(8);; pause = std::min<Duration>(pause * 3, impl_->timeout / 4)) {
     ORRERY_ASSIGN_OR_RETURN(Transaction transaction, Begin());
     Status status = body(transaction);
     if (status.ok() && transaction.impl_ != nullptr) status = transaction.Commit();
-    if (status.code() != StatusCode::kConflict || std::chrono::steady_clock::now() >= give_up) return status;
-    std::this_thread::sleep_for(Duration(std::uniform_int_distribution<int64_t>(0, pause.count())(random)));
+    if (status.code() != StatusCode::kConflict || loop.Now() >= give_up) return status;
+    loop.PauseUpTo(pause);
   }
 }
 

@@ -94,6 +94,7 @@ class ClusterClient {
   Result<Feed> Watch(const ClusterWatchOptions& options) const;
 
  private:
+  friend class ClientLoop;
   struct Impl;
   explicit ClusterClient(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
   std::shared_ptr<Impl> impl_;

@@ -1,8 +1,11 @@
-#include "client/blocking/client_loop.h"
+// ClusterClient::Open for real programs.
 
+#include <chrono>
 #include <deque>
 #include <random>
+#include <thread>
 
+#include "client/blocking/client_loop.h"
 #include "client/pd_client.h"
 #include "client/store_tracker.h"
 #include "runtime/address_book.h"
@@ -11,6 +14,7 @@
 #include "runtime/fiber/task_group.h"
 #include "runtime/process.h"
 #include "runtime/real/address.h"
+#include "runtime/real/loop_thread.h"
 #include "runtime/real/real_process.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/rpc/rpc_transport.h"
@@ -34,9 +38,29 @@ Status CheckClientOptions(const ClusterClientOptions& options) {
   return Status::Ok();
 }
 
-}  // namespace
+/// A ClusterClient's clients on a LoopThread, where each call runs on a fiber. Any other threads may share it. Its
+/// destructor gives the work behind commits a moment to finish, and requires that no Run is under way.
+class ThreadedLoop final : public ClientLoop {
+ public:
+  ThreadedLoop(std::shared_ptr<RealProcess> process, const ClusterClientOptions& options);
 
-class ClientLoop::CallNode final : public Node {
+  void Run(const Job& job) override;
+  std::string ConnectErrors() const override;
+  Duration Now() override { return std::chrono::steady_clock::now().time_since_epoch(); }
+  void PauseUpTo(Duration longest) override {
+    std::random_device entropy;
+    std::this_thread::sleep_for(Duration(std::uniform_int_distribution<int64_t>(0, longest.count())(entropy)));
+  }
+
+ private:
+  class CallNode;
+
+  const std::shared_ptr<RealProcess> process_;
+  CallNode* node_ = nullptr;  ///< Of the loop, and only for it.
+  LoopThread thread_;
+};
+
+class ThreadedLoop::CallNode final : public Node {
  public:
   CallNode(Runtime& runtime, const ClusterClientOptions& options) {
     serving_ = runtime.domain.Spawn("main", [this, &runtime, options] {
@@ -62,31 +86,14 @@ class ClientLoop::CallNode final : public Node {
   Task serving_;
 };
 
-ClientLoop::ClientLoop(std::shared_ptr<RealProcess> process, const ClusterClientOptions& options)
+ThreadedLoop::ThreadedLoop(std::shared_ptr<RealProcess> process, const ClusterClientOptions& options)
     : process_(std::move(process)), thread_(process_, "cluster client", [this, options](Runtime& runtime) {
         auto node = std::make_unique<CallNode>(runtime, options);
         node_ = node.get();
         return node;
       }) {}
 
-Result<std::unique_ptr<ClientLoop>> ClientLoop::Start(const ClusterClientOptions& options) {
-  ORRERY_RETURN_IF_ERROR(CheckClientOptions(options));
-  std::random_device entropy;
-  RealOptions real{.cluster = ClusterId(options.cluster_id),
-                   .node = NodeId(kClientNodeBit | std::uniform_int_distribution<uint64_t>()(entropy))};
-  for (const auto& [id, address] : options.stores) real.addresses[NodeId(id)] = address;
-  real.log.level = LogLevel::kError;
-  if (!options.tls_ca.empty() || !options.tls_certificate.empty() || !options.tls_key.empty()) {
-    real.cluster_tls = {.mode = ClusterTlsMode::kRequire,
-                        .ca = options.tls_ca,
-                        .certificate = options.tls_certificate,
-                        .key = options.tls_key};
-  }
-  ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<RealProcess> process, RealProcess::Create(real));
-  return std::unique_ptr<ClientLoop>(new ClientLoop(std::move(process), options));
-}
-
-void ClientLoop::Run(const Job& job) {
+void ThreadedLoop::Run(const Job& job) {
   const std::optional<Status> ran = thread_.Call<Status>([this, &job](auto reply) {
     node_->Add([&job, reply = std::move(reply)](const Clients& clients) {
       job(clients);
@@ -96,7 +103,7 @@ void ClientLoop::Run(const Job& job) {
   ORRERY_ASSERT_THAT(ran && ran->ok(), thread_.failure().ToString());
 }
 
-std::string ClientLoop::ConnectErrors() const {
+std::string ThreadedLoop::ConnectErrors() const {
   std::string text;
   for (const auto& [node, address] : process_->runtime().addresses.all()) {
     const Status why = process_->LastConnectError(node);
@@ -105,7 +112,7 @@ std::string ClientLoop::ConnectErrors() const {
   return text;
 }
 
-void ClientLoop::CallNode::Serve(Runtime& runtime, const ClusterClientOptions& options) {
+void ThreadedLoop::CallNode::Serve(Runtime& runtime, const ClusterClientOptions& options) {
   RpcTransport transport(RpcEnvironment::Of(runtime));
   RpcClient rpc(transport);
   ClientOptions client{.attempt_timeout_max = seconds(60)};
@@ -127,6 +134,25 @@ void ClientLoop::CallNode::Serve(Runtime& runtime, const ClusterClientOptions& o
   calls.JoinAll();
   // Whoever meets a lock that is left resolves it.
   static_cast<void>(transactions.Settle(Deadline::After(runtime.clock.Now(), kSettleTimeout)));
+}
+
+}  // namespace
+
+Result<ClusterClient> ClusterClient::Open(const ClusterClientOptions& options) {
+  ORRERY_RETURN_IF_ERROR(CheckClientOptions(options));
+  std::random_device entropy;
+  RealOptions real{.cluster = ClusterId(options.cluster_id),
+                   .node = NodeId(kClientNodeBit | std::uniform_int_distribution<uint64_t>()(entropy))};
+  for (const auto& [id, address] : options.stores) real.addresses[NodeId(id)] = address;
+  real.log.level = LogLevel::kError;
+  if (!options.tls_ca.empty() || !options.tls_certificate.empty() || !options.tls_key.empty()) {
+    real.cluster_tls = {.mode = ClusterTlsMode::kRequire,
+                        .ca = options.tls_ca,
+                        .certificate = options.tls_certificate,
+                        .key = options.tls_key};
+  }
+  ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<RealProcess> process, RealProcess::Create(real));
+  return ClientLoop::MakeClient(std::make_unique<ThreadedLoop>(std::move(process), options), options.timeout, real.cluster);
 }
 
 }  // namespace orrery
