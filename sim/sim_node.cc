@@ -6,6 +6,7 @@
 #include "sim/disk/sim_disk.h"
 #include "sim/node_boot.h"
 #include "sim/rocks/sim_rocks_host.h"
+#include "sim/trace.h"
 
 namespace orrery::sim {
 namespace {
@@ -40,6 +41,10 @@ void ObserveDisk(WorldCore& core, SimDisk& disk, Actor& actor, uint64_t& bytes_w
                       fmt::format("{} {} at {} +{} {}", DiskOpKindName(op.kind), op.path, op.offset, op.length,
                                   StatusCodeName(op.outcome)));
     }
+  });
+  if (!core.tracing()) return;
+  disk.WatchLosses([&core, &actor](const FileLoss& loss) {
+    core.options.trace->Line(core.now(), 0, actor.name, loss.synced_bytes > 0 ? "lost" : "dropped", loss.ToString());
   });
 }
 

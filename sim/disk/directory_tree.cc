@@ -223,6 +223,7 @@ DirectoryTree DirectoryTree::Clone() const {
     twin->has_rot = node->has_rot;
     twin->operations = node->operations;
     twin->image = node->image;
+    twin->unsynced = node->unsynced;
     for (const auto& [name, child] : node->live) twin->live[name] = copy(child);
     for (const auto& [name, child] : node->durable) twin->durable[name] = copy(child);
     return twin;

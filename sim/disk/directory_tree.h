@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -16,11 +17,22 @@ namespace orrery::sim {
 /// A file or a folder. Folders hold their entries twice: as operations see them, and as on disk.
 struct DiskNode {
   using Entries = std::map<std::string, std::shared_ptr<DiskNode>, std::less<>>;
+  /// The smallest range of bytes that holds all that were added.
+  struct Span {
+    uint64_t begin = UINT64_MAX;
+    uint64_t end = 0;
+
+    void Add(uint64_t from, uint64_t to) {
+      begin = std::min(begin, from);
+      end = std::max(end, to);
+    }
+  };
 
   bool is_directory = false;
   bool has_rot = false;     ///< Bytes that a checksum covers were changed.
   uint64_t operations = 0;  ///< Operations on this file so far: the local count that keys its draws.
   FileImage image;
+  Span unsynced;  ///< Changed since the last Sync that said ok, whatever that made durable. Only reports read it.
   Entries live;
   Entries durable;
 };

@@ -54,11 +54,20 @@ void SimDisk::LosePower() {
   if (SwitchesLogs()) ORRERY_PROBE_IF(options_.probes, "sim.disk.power_loss_at_log_switch");
   EndLife();
   Count(DiskFault::kPowerLoss);
+  if (!loss_watcher_ && !lying_sync_) return DropUndurable();
+  for (const FileLoss& loss : MeasureLosses(tree_, lying_sync_, [this] { DropUndurable(); })) {
+    if (lying_sync_ && loss.synced_bytes > largest_synced_loss_.synced_bytes) largest_synced_loss_ = loss;
+    if (loss_watcher_) loss_watcher_(loss);
+  }
+}
+
+void SimDisk::DropUndurable() {
   const Random random = options_.random.Split("power loss").Split(++power_losses_);
   if (tree_.LosePower(random.Split("names")) > 0) Count(DiskFault::kDirectoryOpsLost);
   tree_.ForEachFile([&](const std::string& path, DiskNode& file) {
     const bool holes = !options_.is_lenient || ClassOf(path) != PathClass::kManifest;
     const PowerLossEffect effect = file.image.LosePower(random.Split(path), holes);
+    file.unsynced = {};
     if (effect.lost_bytes) Count(DiskFault::kUnsyncedLost);
     if (effect.torn) Count(DiskFault::kTornTail);
     if (effect.holes) Count(DiskFault::kSectorHole);

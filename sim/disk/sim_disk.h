@@ -19,6 +19,7 @@
 #include "sim/disk/directory_tree.h"
 #include "sim/disk/disk_fault.h"
 #include "sim/disk/fault_rules.h"
+#include "sim/disk/file_loss.h"
 
 namespace orrery::sim {
 
@@ -239,6 +240,10 @@ class SimDisk final : public Disk {
   /// Is told of every write, also a partial one, with the whole content of the file after it.
   using WriteWatcher = std::function<void(std::string_view path, ByteView file, uint64_t offset, uint64_t bytes)>;
   void WatchWrites(WriteWatcher watcher) { write_watcher_ = std::move(watcher); }
+  /// Is told what each power loss takes from each file.
+  void WatchLosses(std::function<void(const FileLoss&)> watcher) { loss_watcher_ = std::move(watcher); }
+  /// Of all power losses while syncs lied, the file that lost the most synced bytes; none of them if there was none.
+  const FileLoss& largest_synced_loss() const { return largest_synced_loss_; }
   uint64_t header_bytes() const { return options_.header_bytes; }
 
   /// Time that operations took and nobody has paid yet.
@@ -275,12 +280,15 @@ class SimDisk final : public Disk {
   /// A durable byte of one file of a class.
   std::optional<BytePlace> DrawDurable(PathClass path_class, RotWhere where, Random& draws) const;
   void EndLife();
+  void DropUndurable();
 
   SimDiskOptions options_;
   DirectoryTree tree_;
   FaultRules rules_;
   std::function<void(const DiskOp&)> observer_;
   WriteWatcher write_watcher_;
+  std::function<void(const FileLoss&)> loss_watcher_;
+  FileLoss largest_synced_loss_;
   DiskFaultCounts counts_{};
   std::array<std::array<uint64_t, kPathClassCount>, kDiskOpKindCount> done_{};
   /// The engine's logs that this life has made, oldest first, but for the first few, which were removed.

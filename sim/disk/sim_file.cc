@@ -1,6 +1,7 @@
 #include "sim/disk/sim_file.h"
 #include "sim/heap_account.h"
 
+#include <algorithm>
 #include <limits>
 
 namespace orrery::sim {
@@ -93,6 +94,7 @@ bool SimFile::LacksSpace(uint64_t end, const Random& random) {
 }
 
 Status SimFile::WritePart(uint64_t offset, ByteView data, Status outcome) {
+  node_->unsynced.Add(std::min<uint64_t>(offset, node_->image.live().size()), offset + data.size());
   node_->image.WriteAt(offset, data);
   if (disk_.write_watcher_) disk_.write_watcher_(path_, node_->image.live(), offset, data.size());
   const DiskOp op = {DiskOpKind::kWrite, path_, path_hash_, offset, data.size(), Hash64(data), outcome.code()};
@@ -119,6 +121,8 @@ Status SimFile::Truncate(uint64_t size_bytes) {
     }
   }
   if (outcome.ok() || (admission == SimDisk::Admission::kFreezesNow && random.Split("mid operation").Chance(0.5))) {
+    const uint64_t size = node_->image.live().size();
+    node_->unsynced.Add(std::min(size, size_bytes), std::max(size, size_bytes));
     node_->image.Truncate(size_bytes);
   }
   return disk_.Finish({DiskOpKind::kTruncate, path_, path_hash_, size_bytes, 0, 0, outcome.code()}, outcome);
@@ -145,6 +149,7 @@ Status SimFile::Sync() {
       node_->image.Sync();
     }
   }
+  if (outcome.ok()) node_->unsynced = {};
   const DiskOp op = {DiskOpKind::kSync, path_, path_hash_, node_->image.live().size(), 0, 0, outcome.code()};
   return disk_.Finish(op, outcome);
 }
