@@ -6,10 +6,11 @@ orrery_shared_library(orrery_package orrery_database orrery orrery 0.1)
 
 # Installed, headers lie side by side in orrery/.
 set(headers ${CMAKE_CURRENT_BINARY_DIR}/include/orrery)
-foreach(header IN ITEMS embedded/database.h client/blocking/cluster_client.h runtime/base/status.h runtime/base/assert.h)
+foreach(header IN ITEMS embedded/database.h client/blocking/cluster_client.h faults/module/simulation.h runtime/base/status.h
+    runtime/base/assert.h)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${header})
   file(READ ${PROJECT_SOURCE_DIR}/${header} text)
-  string(REPLACE "#include \"runtime/base/" "#include \"orrery/" text "${text}")
+  string(REGEX REPLACE "#include \"(runtime/base|client/blocking)/" "#include \"orrery/" text "${text}")
   get_filename_component(name ${header} NAME)
   file(CONFIGURE OUTPUT ${headers}/${name} CONTENT "${text}" @ONLY)
 endforeach()

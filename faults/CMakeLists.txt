@@ -1,14 +1,17 @@
 # Scenarios: pure.
 orrery_library(orrery_scenario
   SOURCES scenario/fault_kind.cc scenario/generator.cc scenario/scenario.cc
-  LIBRARIES orrery_table_reader orrery_workloads)
+  LIBRARIES orrery_store_config orrery_table_reader orrery_workloads)
 orrery_test(orrery_scenario_test
   SOURCES scenario/generator_test.cc scenario/scenario_test.cc
   LIBRARIES orrery_scenario)
 
 orrery_fuzz_target(orrery_scenario_fuzz SOURCE fuzz/scenario_fuzz.cc LIBRARIES orrery_scenario)
 
+orrery_library(orrery_violation_mark SOURCES run/violation.cc)
+
 add_subdirectory(process)
+add_subdirectory(module)
 add_subdirectory(capsule)
 add_subdirectory(shrink)
 add_subdirectory(trace)
@@ -19,7 +22,7 @@ orrery_library(orrery_oracles
   SOURCES
     cluster/cluster_sight.cc invariants/ciphertext_invariant.cc invariants/durability_oracle.cc invariants/log_durability.cc invariants/oracles.cc
     invariants/raft_laws.cc invariants/read_law.cc invariants/region_laws.cc
-  LIBRARIES orrery_kv_api orrery_region orrery_sim)
+  LIBRARIES orrery_kv_api orrery_region orrery_sim orrery_violation_mark)
 
 # A cluster in the simulated world, what breaks it, and what judges it.
 orrery_library(orrery_faults
@@ -39,7 +42,7 @@ orrery_library(orrery_faults
     history/application.cc history/archivist.cc history/feed_copy.cc history/history_drill.cc history/lineage.cc
     recovery/backup_drill.cc recovery/offline_tool.cc recovery/recovered_cluster.cc recovery/recovery_drill.cc
     recovery/write_ledger.cc
-    run/client_setup.cc run/determinism.cc
+    run/client_setup.cc run/determinism.cc run/findings.cc
     run/recording.cc run/replay_verdict.cc run/signature.cc run/simulation.cc run/simulation_report.cc
     run/cost_meter.cc run/final_drain.cc run/rest_check.cc cluster/sim_observer.cc scenario/run_plan.cc
   LIBRARIES orrery_tikv_network orrery_capsule orrery_oracles orrery_process orrery_recovery orrery_server orrery_sim orrery_tracer
@@ -70,11 +73,14 @@ add_subdirectory(serve)
 orrery_program(orrery-sim
   SOURCES
     commands/mutants_command.cc commands/replay_command.cc commands/run_command.cc commands/run_frame.cc commands/sim_main.cc
-    commands/serve_command.cc shrink/shrink_command.cc
+    commands/serve_command.cc module/simulated_open.cc shrink/shrink_command.cc
   LIBRARIES
     orrery_sim_interpose orrery_sim_rocks_hooks orrery_campaign orrery_explain orrery_shrink orrery_faults orrery_check_cli
     orrery_raft_explore_command orrery_serve orrery_view
   COMMAND)
+# What modules may call (module/simulation.h).
+target_link_options(orrery-sim PRIVATE -Wl,--dynamic-list=${CMAKE_CURRENT_SOURCE_DIR}/module/exported.symbols)
+set_property(TARGET orrery-sim APPEND PROPERTY LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/module/exported.symbols)
 set_source_files_properties(commands/sim_main.cc
   PROPERTIES COMPILE_DEFINITIONS ORRERY_SCENARIO_FOLDER="${CMAKE_SOURCE_DIR}/workloads/scenarios")
 install(TARGETS orrery-sim RUNTIME DESTINATION bin)

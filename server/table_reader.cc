@@ -1,6 +1,6 @@
 #include "server/table_reader.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <cmath>
 
@@ -157,8 +157,16 @@ void TableReader::WrongType(const toml::node& node, std::string_view key, std::s
 }
 
 Status TableReader::Finish() {
+  return ComplainOfUnknownKey("unknown key");
+}
+
+Status TableReader::FinishListingKeys() {
+  return ComplainOfUnknownKey(fmt::format("unknown key; there are {}", fmt::join(asked_, ", ")));
+}
+
+Status TableReader::ComplainOfUnknownKey(const std::string& what) {
   for (const auto& [key, node] : table_) {
-    if (!asked_.contains(key.str())) Complain(node, key.str(), "unknown key");
+    if (!asked_.contains(key.str())) Complain(node, key.str(), what);
   }
   return status_;
 }

@@ -78,6 +78,8 @@ class TableReader {
   Status Error(std::string_view key, const std::string& what) { return Error(NodeOf(key), key, what); }
   /// The first error, or the first key that nobody asked for.
   Status Finish();
+  /// The same, and the error for an unknown key lists the keys that were asked for.
+  Status FinishListingKeys();
 
   /// The first error so far.
   const Status& status() const { return status_; }
@@ -92,6 +94,7 @@ class TableReader {
     return table_.get(key);
   }
 
+  Status ComplainOfUnknownKey(const std::string& what);
   void WrongType(const toml::node& node, std::string_view key, std::string_view wanted);
 
   template <class Integer>

@@ -8,7 +8,7 @@
 namespace orrery {
 namespace {
 
-constexpr std::array<std::pair<OperationKind, std::string_view>, 37> kNames = {{
+constexpr std::array<std::pair<OperationKind, std::string_view>, 38> kNames = {{
     {OperationKind::kGet, "get"},
     {OperationKind::kPut, "put"},
     {OperationKind::kDelete, "delete"},
@@ -46,6 +46,7 @@ constexpr std::array<std::pair<OperationKind, std::string_view>, 37> kNames = {{
     {OperationKind::kScatter, "scatter"},
     {OperationKind::kLimit, "limit"},
     {OperationKind::kBackUp, "back-up"},
+    {OperationKind::kStep, "step"},
 }};
 
 }  // namespace

@@ -50,6 +50,7 @@ enum class OperationKind : uint8_t {
   kScatter,  ///< routing: scatter a region.
   kLimit,    ///< key-limits: set limits, and remove the oldest.
   kBackUp,   ///< backup: the operator's next step in backing up and restoring.
+  kStep,     ///< A workload of a module: one call of its Run. `detail` is a seed.
 };
 /// False if it only reads.
 bool ChangesState(OperationKind kind);

@@ -1,8 +1,11 @@
 #include "workloads/timestamp_workload.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <iterator>
 
+#include "api/region.h"
 #include "client/pd_client.h"
 #include "client/region_error.h"
 #include "runtime/clock.h"
@@ -69,8 +72,9 @@ void TimestampWorkload::OnIds(uint64_t first, uint64_t count) {
   const bool meets_next = std::next(at) != ids_.end() && std::next(at)->first < first + count;
   const bool meets_last = at != ids_.begin() && std::prev(at)->second > first;
   if (fresh && !meets_next && !meets_last) return;
-  Break("some of the ids from " + std::to_string(first) + " to " + std::to_string(first + count - 1) +
-            " were given out before",
+  const auto [begin, end] = !fresh ? *at : meets_last ? *std::prev(at) : *std::next(at);
+  Break(fmt::format("the placement driver (region {}) gave out the ids {} to {}, but had given out {} to {} before",
+                    kPdRegion.value(), first, first + count - 1, begin, end - 1),
         "ids");
 }
 

@@ -1,8 +1,10 @@
 // The list of all workloads.
 
+#include <deque>
 #include <iterator>
 
 #include "workloads/access/access_workload.h"
+#include "workloads/added_workloads.h"
 #include "workloads/admin/key_limit_workload.h"
 #include "workloads/admin/metadata_workload.h"
 #include "workloads/admin/routing_workload.h"
@@ -42,8 +44,20 @@ namespace {
 struct WorkloadRow {
   WorkloadInfo info;
   std::vector<OperationKind> kinds;
-  std::unique_ptr<Workload> (*make)(const WorkloadOptions&);
+  WorkloadFactory make;
 };
+
+struct AddedWorkload {
+  std::string name;
+  std::string description;
+  WorkloadFactory make;
+};
+
+/// Its elements never move, so rows may refer to their texts.
+std::deque<AddedWorkload>& AddedWorkloads() {
+  static std::deque<AddedWorkload> added;  // lint: allow(global) the code of this process; fixed before any run
+  return added;
+}
 
 template <class Class>
 WorkloadRow RowOf(std::vector<OperationKind> kinds, std::string_view law = Class::kLaw) {
@@ -62,7 +76,7 @@ WorkloadRow IsolationRow() {
   return {.info = {variant.name, variant.law}, .kinds = {OperationKind::kTransact}, .make = make};
 }
 
-std::vector<WorkloadRow> WorkloadTable() {
+std::vector<WorkloadRow> BuiltInWorkloads() {
   using enum OperationKind;
   static_assert(std::size(IsolationWorkload::kVariants) == 3);
   return {
@@ -109,7 +123,23 @@ std::vector<WorkloadRow> WorkloadTable() {
   };
 }
 
+std::vector<WorkloadRow> WorkloadTable() {
+  std::vector<WorkloadRow> rows = BuiltInWorkloads();
+  for (const AddedWorkload& added : AddedWorkloads()) {
+    rows.push_back({.info = {added.name, added.description}, .kinds = {OperationKind::kStep}, .make = added.make});
+  }
+  return rows;
+}
+
 }  // namespace
+
+Status AddWorkload(std::string name, std::string description, WorkloadFactory make) {
+  if (!OperationKindsOf(name).empty()) {
+    return Status(StatusCode::kAlreadyExists, "there already is a workload \"" + name + "\"");
+  }
+  AddedWorkloads().push_back({std::move(name), std::move(description), std::move(make)});
+  return Status::Ok();
+}
 
 std::vector<WorkloadInfo> AllWorkloads() {
   std::vector<WorkloadInfo> all;

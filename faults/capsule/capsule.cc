@@ -8,15 +8,32 @@
 #include "faults/capsule/capsule_check.h"
 #include "faults/capsule/files.h"
 #include "faults/capsule/serve_magic.h"
+#include "faults/module/module.h"
 #include "faults/scenario/knobs.h"
+#include "runtime/base/escape.h"
 #include "server/version.h"
 #include "sim/rocks/rocks_version.h"
 
 namespace orrery::faults {
 
 BuildId ThisBuild() {
-  return BuildId{
-      .commit = std::string(BuildCommit()), .patch = std::string(BuildPatch()), .rocksdb = sim::RocksVersion()};
+  return BuildId{.commit = std::string(BuildCommit()),
+                 .patch = std::string(BuildPatch()),
+                 .rocksdb = sim::RocksVersion(),
+                 .modules = LoadedModulesHash()};
+}
+
+std::string ToString(const BuildId& build) {
+  constexpr size_t kDigits = 12;  // As in --version.
+  std::string text = "commit " + build.commit.substr(0, kDigits);
+  if (!build.patch.empty()) text += " with uncommitted changes " + build.patch.substr(0, kDigits);
+  text += ", RocksDB " + build.rocksdb;
+  if (!build.modules.empty()) text += ", modules " + build.modules.substr(0, kDigits);
+  return EscapeLine(text);
+}
+
+std::string ReproOf(std::string_view arguments) {
+  return "repro: orrery-sim " + LoadOption() + std::string(arguments) + "  # " + ToString(ThisBuild());
 }
 
 size_t Capsule::operation_count() const {

@@ -22,12 +22,17 @@ struct BuildId {
   std::string commit;   ///< Full hash; "unknown" outside of a repository.
   std::string patch;    ///< Hash of what differs from the commit in the sources; empty: nothing.
   std::string rocksdb;  ///< Version of the engine.
+  std::string modules = {};  ///< Hash of the modules that were loaded; empty: none.
 
   bool operator==(const BuildId&) const = default;
 };
 
 /// The build of this very program.
 BuildId ThisBuild();
+/// One line for people: "commit 0123456789ab, RocksDB 7.8.3".
+std::string ToString(const BuildId& build);
+/// The line that repeats something with this program: "repro: orrery-sim ARGUMENTS  # BUILD".
+std::string ReproOf(std::string_view arguments);
 
 /// What a replay must show.
 struct Expectation {

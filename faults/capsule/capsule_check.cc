@@ -162,6 +162,7 @@ Status CheckFault(const FaultEntry& fault, const Capsule& capsule) {
   ORRERY_RETURN_IF_ERROR(CheckNodes("targets", fault.targets, fields.targets, capsule));
   ORRERY_RETURN_IF_ERROR(CheckNodes("others", fault.others, fields.others, capsule));
   for (const NodeId node : fault.targets) {
+    if (fault.kind == FaultKind::kZoneOutage && IsClientNode(node)) return Wrong("targets: must name stores");
     if (std::find(fault.others.begin(), fault.others.end(), node) != fault.others.end()) {
       return Wrong("others: " + NodeText(node) + " is a target too");
     }

@@ -69,6 +69,7 @@ void WriteHead(Writer& out, const Capsule& capsule) {
   out.Line("commit = {}", Quoted(capsule.build.commit));
   out.Line("patch = {}", Quoted(capsule.build.patch));
   out.Line("rocksdb = {}", Quoted(capsule.build.rocksdb));
+  if (!capsule.build.modules.empty()) out.Line("modules = {}", Quoted(capsule.build.modules));
   out.Line("\n[expected]");
   out.Line("exit_code = {}", static_cast<int>(capsule.expected.exit_code));
   out.Line("outcome = {}", Quoted(capsule.expected.outcome));
@@ -115,6 +116,7 @@ void WriteRun(Writer& out, const Capsule& capsule) {
     out.Line("versions_kept_seconds = {}", SecondsText(driver.versions_kept));
     out.Line("silent_after_seconds = {}", SecondsText(driver.silent_after));
     out.Line("down_after_seconds = {}", SecondsText(driver.down_after));
+    if (!driver.zones.empty()) out.Texts("zones", driver.zones);
   }
   out.Line("lying_fsync = {}", capsule.cluster.lying_fsync);
   if (capsule.cluster.slow_founder.valid()) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "api/labels.h"
 #include "faults/capsule/capsule.h"
 #include "faults/capsule/capsule_check.h"
 #include "faults/scenario/knobs.h"
@@ -79,6 +80,7 @@ class CapsuleParser {
     capsule_.build.commit = reader.Text("commit", "");
     capsule_.build.patch = reader.Text("patch", "");
     capsule_.build.rocksdb = reader.Text("rocksdb", "");
+    capsule_.build.modules = reader.Text("modules", "");
     return reader.Finish();
   }
 
@@ -184,6 +186,10 @@ class CapsuleParser {
     if (driver.down_after < driver.silent_after) {
       reader.Complain(reader.NodeOf("down_after_seconds"), "down_after_seconds", "is below silent_after_seconds");
     }
+    for (const auto& [zone, node] : reader.Texts("zones")) {
+      if (!IsLabelText(zone)) reader.Complain(*node, "zones", std::string("a zone ") + kLabelRule);
+      driver.zones.push_back(zone);
+    }
     cluster.lying_fsync = reader.Flag("lying_fsync", false);
     cluster.slow_founder = StoreId(reader.Number<uint64_t>("slow_founder", 0, 0, cluster.stores));
     cluster.slow_founder_factor = reader.Number<uint32_t>("slow_founder_factor", 1, 1, 10000);
@@ -221,7 +227,10 @@ class CapsuleParser {
     options.value_bytes = reader.Number<uint32_t>("value_bytes", options.value_bytes, 16, 1u << 20);
     options.operation_timeout = reader.Seconds("operation_timeout_seconds", options.operation_timeout, 0.001, kHour);
     const Status known = MakeWorkload(workload.name, options).status();
-    if (!known.ok()) reader.Complain(reader.NodeOf("name"), "name", std::string(known.message()));
+    if (!known.ok()) {
+      const std::string hint = capsule_.build.modules.empty() ? "" : ". The capsule needs a module: name it with --load";
+      reader.Complain(reader.NodeOf("name"), "name", std::string(known.message()) + hint);
+    }
     const auto lines = reader.Texts("operations");
     workload.operations.reserve(lines.size());
     for (const auto& [text, node] : lines) {

@@ -58,6 +58,7 @@ std::vector<FaultFields> ProcessFields() {
       {.kind = FaultKind::kKill, .targets = kOne, .lasts = true},
       {.kind = FaultKind::kPowerLoss, .targets = kOne, .lasts = true},
       {.kind = FaultKind::kPowerLossAll, .steps = Steps::kStore},
+      {.kind = FaultKind::kZoneOutage, .targets = kSome, .lasts = true},
       {.kind = FaultKind::kPause, .targets = kOne, .lasts = true},
       {.kind = FaultKind::kLowMemory,
        .targets = kOne,

@@ -184,7 +184,7 @@ StoreConfig SimCluster::ConfigOf(StoreId store, Runtime& runtime) {
   config.placement.silent_after = shape_.driver.silent_after;
   config.placement.down_after = shape_.driver.down_after;
   config.placement.labels = LabelsOf(store);
-  if (shape_.labels && shape_.options_seed % 3 == 1) {
+  if (shape_.labels && shape_.driver.zones.empty() && shape_.options_seed % 3 == 1) {
     ORRERY_PROBE(runtime.probes, "faults.store.leader_zones");
     config.placement.leader_zones = {"zone2"};
   }
@@ -250,6 +250,8 @@ uint64_t SimCluster::HostOf(StoreId store) const {
 std::map<std::string, std::string> SimCluster::LabelsOf(StoreId store) const {
   std::map<std::string, std::string> labels;
   if (shape_.labels) labels["zone"] = fmt::format("zone{}", (HostOf(store) + 1) / 2);
+  const std::vector<std::string>& zones = shape_.driver.zones;
+  if (!zones.empty()) labels["zone"] = zones[(HostOf(store) - 1) % zones.size()];
   if (shape_.labels || shape_.shards) labels["host"] = fmt::format("host{}", HostOf(store));
   if (shape_.shards) labels[kShardLabel] = std::to_string((store.value() - 1) / shape_.stores);
   return labels;

@@ -126,7 +126,7 @@ class SimCluster {
   TikvAddresses GrpcAddressesOf(StoreId store) const;
   /// Numbered from 1.
   uint64_t HostOf(StoreId store) const;
-  /// Empty unless the shape has labels or shards.
+  /// Empty unless the shape has labels, zones or shards.
   std::map<std::string, std::string> LabelsOf(StoreId store) const;
 
   /// Whether clients were told of `store` when they began; of others they hear from it.

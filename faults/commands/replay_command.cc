@@ -14,6 +14,7 @@
 #include "faults/run/replay_verdict.h"
 #include "faults/run/simulation.h"
 #include "faults/serve/recording_file.h"
+#include "runtime/base/quote.h"
 
 namespace orrery::faults {
 namespace {
@@ -81,9 +82,10 @@ ExitCode Replay(const ReplayArguments& arguments) {
   Result<sim::ChoiceOptions> choices = ChoicesOf(*capsule, arguments);
   if (!choices.ok()) return Complain(choices.status(), ExitCode::kUsage);
   options.choices = *std::move(choices);
-  options.repro = "repro: orrery-sim replay " + arguments.path;
-  if (arguments.salt != 0) options.repro += fmt::format(" --salt {}", arguments.salt);
-  for (size_t i = 0; i < arguments.calm.size(); ++i) options.repro += (i == 0 ? " --calm " : ",") + arguments.calm[i];
+  std::string words = "replay " + QuoteForShell(arguments.path);
+  if (arguments.salt != 0) words += fmt::format(" --salt {}", arguments.salt);
+  for (size_t i = 0; i < arguments.calm.size(); ++i) words += (i == 0 ? " --calm " : ",") + arguments.calm[i];
+  options.repro = ReproOf(words);
   Recording recording;
   if (!arguments.capsule_path.empty()) options.recording = &recording;
   RunFrame frame;

@@ -11,6 +11,7 @@
 #include "faults/run/recording.h"
 #include "faults/run/simulation.h"
 #include "faults/scenario/scenario.h"
+#include "runtime/base/quote.h"
 
 namespace orrery::faults {
 namespace {
@@ -49,7 +50,7 @@ ExitCode Run(const RunArguments& arguments) {
   if (!kept.ok()) return Complain(kept, ExitCode::kUsage);
   SimulationOptions options;
   options.choices.seed = arguments.seed;
-  options.repro = ReproLine(arguments.scenario, arguments.seed) + arguments.folder_option;
+  options.repro = ReproOf(fmt::format("run --scenario {} --seed {}{}", QuoteForShell(arguments.scenario), arguments.seed, arguments.folder_option));
   Recording recording;
   if (!arguments.capsule_path.empty()) options.recording = &recording;
   RunFrame frame;

@@ -5,6 +5,7 @@
 
 #include "faults/explain/debugger.h"
 #include "faults/run/signature.h"
+#include "runtime/base/parse_digits.h"
 #include "sim/crash_report.h"
 #include "sim/event_log.h"
 #include "sim/interpose/interpose.h"
@@ -38,8 +39,9 @@ void AddOutputs(CLI::App& command, RunOutputs& outputs) {
   command.add_flag("--debug", outputs.debug, "With --trace: debug lines too, with clients' requests and replies");
   command.add_option("--events", outputs.events_path, "Write every event's hash to this file");
   command.add_option("--histories", outputs.history_folder, "Write the workloads' histories into this folder");
-  command.add_option("--break-at", outputs.break_at, "Run under gdb and stop at the event with this number")
-      ->check(CLI::PositiveNumber);
+  command.add_option("--break-at", outputs.break_at, "Run under gdb, and stop at the event with this number or at the violation")
+      ->type_name("EVENT|violation")
+      ->check(CheckBreakAt);
   command
       .add_option("--stop-at", outputs.stop_at, "End the run after the first operation that violates this invariant")
       ->type_name("WORKLOAD:INVARIANT")
@@ -60,7 +62,7 @@ RunFrame::RunFrame() = default;
 RunFrame::~RunFrame() = default;
 
 Status RunFrame::Open(const RunOutputs& outputs, SimulationOptions& options) {
-  if (outputs.break_at != 0) ORRERY_RETURN_IF_ERROR(EnsureDebugger());
+  if (!outputs.break_at.empty()) ORRERY_RETURN_IF_ERROR(EnsureDebugger(outputs.break_at == kBreakAtViolation));
   options.history_folder = outputs.history_folder;
   options.stack_fill = stack_fill;
   options.stop_at = outputs.stop_at;
@@ -74,8 +76,8 @@ Status RunFrame::Open(const RunOutputs& outputs, SimulationOptions& options) {
     ORRERY_ASSIGN_OR_RETURN(events_, sim::EventFile::Create(outputs.events_path));
     options.events = events_.get();
   }
-  if (outputs.break_at != 0) {
-    break_at_ = std::make_unique<BreakAtEvent>(outputs.break_at, options.events);
+  if (const std::optional<uint64_t> event = ParseDigits<uint64_t>(outputs.break_at)) {
+    break_at_ = std::make_unique<BreakAtEvent>(*event, options.events);
     options.events = break_at_.get();
   }
   const Status proven = ProveSimulator();

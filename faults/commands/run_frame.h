@@ -28,7 +28,7 @@ struct RunOutputs {
   bool debug = false;
   std::string events_path;
   std::string history_folder;
-  uint64_t break_at = 0;  ///< An event's number; 0: none.
+  std::string break_at;   ///< An event's number, or kBreakAtViolation; empty: none.
   std::string stop_at;    ///< See SimulationOptions.
 };
 

@@ -14,6 +14,7 @@
 #include "faults/serve/live_program.h"
 #include "faults/serve/served_run.h"
 #include "runtime/base/escape.h"
+#include "runtime/base/quote.h"
 
 namespace orrery::faults {
 namespace {
@@ -46,7 +47,7 @@ ExitCode FrameError(const Status& status) {
 std::string ReplayLine(const std::string& path) {
   std::error_code ignored;
   if (std::filesystem::is_character_file(path, ignored)) return "no recording was kept";
-  return "repro: orrery-sim replay " + path;
+  return ReproOf("replay " + QuoteForShell(path));
 }
 
 std::string ProgramLine(const ServeEnding& ending) {
@@ -67,6 +68,7 @@ Result<ServeSetup> SetupOf(const ServeArguments& arguments) {
   ServeSetup setup{.build = ThisBuild(), .scenario_name = arguments.scenario, .seed = arguments.seed};
   if (arguments.scenario.ends_with(".toml")) setup.scenario_name = scenario.name;
   ORRERY_ASSIGN_OR_RETURN(setup.scenario_text, ReadWholeFile(ScenarioPath(arguments.scenario, arguments.folder)));
+  setup.config_text = scenario.config_text;
   // lint: allow(clock) recorded, so that absolute expiry times mean the same to the program and the cluster
   const Duration now = std::chrono::system_clock::now().time_since_epoch();
   setup.wall_epoch.nanos = (now - kServeWarmUp).count();
@@ -128,19 +130,15 @@ ExitCode Serve(const ServeArguments& arguments) {
   return closed.ok() ? code : ServeError(closed, ExitCode::kHarness);
 }
 
-std::string BuildText(const BuildId& build) {
-  return EscapeLine(
-      fmt::format("{}{}{} with RocksDB {}", build.commit, build.patch.empty() ? "" : "+", build.patch, build.rocksdb));
-}
-
 Result<ServeRecording> ReadOwnRecording(const std::string& path) {
   ORRERY_ASSIGN_OR_RETURN(const std::string content, ReadWholeFile(path));
   ORRERY_ASSIGN_OR_RETURN(ServeRecording recording, ParseServeRecording(content, path));
+  recording.setup.build.modules = ThisBuild().modules;  // A served run has no workloads.
   if (recording.setup.build == ThisBuild()) return recording;
   return Status(StatusCode::kInvalidArgument,
                 fmt::format("{} was recorded by another build ({}; this is {}). Its input depends on that build's "
                             "replies: replay it there, or run `serve` again",
-                            path, BuildText(recording.setup.build), BuildText(ThisBuild())));
+                            path, ToString(recording.setup.build), ToString(ThisBuild())));
 }
 
 ExitCode ReportReplay(const ServeEnding& ending, const SimulationReport& report, bool crashed, bool json) {

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <iostream>
 #include <memory>
+#include <sstream>
 
 #include "faults/campaign/campaign_command.h"
 #include "faults/commands/mutants_command.h"
@@ -13,6 +14,7 @@
 #include "faults/commands/run_frame.h"
 #include "faults/commands/serve_command.h"
 #include "faults/explain/explain_command.h"
+#include "faults/module/module.h"
 #include "faults/run/determinism.h"
 #include "faults/scenario/fault_kind.h"
 #include "faults/scenario/scenario.h"
@@ -137,6 +139,23 @@ void AddExplore(CLI::App& app, Action& action) {
   });
 }
 
+/// Loads the modules of --load, or else those of the simulator that has started this one. The environment hands them on
+/// to every run that a command starts in turn.
+Status LoadModules(std::vector<std::string> paths) {
+  constexpr char kVariable[] = "ORRERY_SIM_LOAD";
+  if (const char* const inherited = std::getenv(kVariable); inherited != nullptr && paths.empty()) {
+    std::istringstream lines(inherited);
+    for (std::string path; std::getline(lines, path);) paths.push_back(path);
+  }
+  std::string all;
+  for (const std::string& path : paths) {
+    ORRERY_RETURN_IF_ERROR(LoadModule(path));
+    all += std::filesystem::absolute(path).string() + "\n";
+  }
+  if (!all.empty()) setenv(kVariable, all.c_str(), 1);
+  return Status::Ok();
+}
+
 /// Why the first word is no command, with those that there are; empty if it is one, or an option.
 std::string UnknownCommand(const CLI::App& app, int argc, char** argv) {
   if (argc < 2 || argv[1][0] == '-') return "";
@@ -165,6 +184,10 @@ int main(int argc, char** argv) {
   app.footer(
       "Exit codes: 0 all invariants held; 1 usage; 10 safety; 11 no progress; 12 a node crashed by itself; 13 "
       "nondeterminism; 14 harness; 15 undecided; 16 not reproduced.");
+  std::vector<std::string> modules;
+  app.add_option("--load", modules, "Before the command: a module with workloads of your own (docs/simulate/modules.md)")
+      ->type_name("FILE")
+      ->allow_extra_args(false);
   orrery::faults::Action action;
   orrery::faults::AddRun(app, orrery::faults::DefaultScenarioFolder(), action);
   orrery::faults::AddReplay(app, action);
@@ -188,5 +211,6 @@ int main(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : static_cast<int>(orrery::sim::ExitCode::kUsage);
   }
-  return static_cast<int>(action());
+  const orrery::Status loaded = orrery::faults::LoadModules(modules);
+  return static_cast<int>(loaded.ok() ? action() : orrery::faults::Usage(loaded));
 }

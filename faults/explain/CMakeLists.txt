@@ -4,6 +4,8 @@ orrery_library(orrery_explain
   SOURCES backtrace.cc debugger.cc excerpt.cc explain_command.cc explanation.cc run_source.cc
   LIBRARIES orrery_client orrery_shrink orrery_sim orrery_timeline
   COMMAND)
+orrery_embed_text(orrery_explain kFibersGdbScript ${CMAKE_SOURCE_DIR}/runtime/fiber/fibers_gdb.py)
+orrery_embed_text(orrery_explain kStopGdbScript stop_gdb.py)
 orrery_test(orrery_explain_test SOURCES explanation_test.cc LIBRARIES orrery_sim_rocks_hooks orrery_explain)
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)

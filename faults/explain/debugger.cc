@@ -9,11 +9,24 @@
 #include <fstream>
 
 #include "faults/capsule/files.h"
+#include "runtime/base/hex.h"
+#include "runtime/base/parse_digits.h"
+#include "runtime/base/quote.h"
 #include "sim/inside_node.h"
 #include "sim/trace.h"
 
+namespace orrery {
+extern const std::string_view kFibersGdbScript;
+extern const std::string_view kStopGdbScript;
+}  // namespace orrery
+
 namespace orrery::faults {
 namespace {
+
+/// The scripts are part of the program, so that an installed or downloaded one needs no sources.
+std::string RunInGdb(std::string_view script) {
+  return fmt::format("python exec(bytes.fromhex('{}').decode())", Hex(script));
+}
 
 bool HasDebugger() {
   std::ifstream status("/proc/self/status");
@@ -24,6 +37,11 @@ bool HasDebugger() {
 }
 
 }  // namespace
+
+std::string CheckBreakAt(const std::string& text) {
+  if (text == kBreakAtViolation || ParseDigits<uint64_t>(text).value_or(0) > 0) return "";
+  return fmt::format("{} is neither the number of an event nor \"{}\"", QuotedText(text), kBreakAtViolation);
+}
 
 void BreakAtEvent::Append(const sim::EventRecord& event, const sim::Actor& actor) {
   if (next_ != nullptr) next_->Append(event, actor);
@@ -43,11 +61,13 @@ Status BreakAtEvent::CheckReached() const {
   return {StatusCode::kNotFound, fmt::format("--break-at {}: the run has only {} events", event_, seen_)};
 }
 
-Status EnsureDebugger() {
+Status EnsureDebugger(bool at_violation) {
   if (HasDebugger()) return Status::Ok();
   std::error_code unused;
-  std::vector<std::string> command = {
-      "gdb", "-q", "-ex", "run", "--args", std::filesystem::read_symlink("/proc/self/exe", unused).string()};
+  std::vector<std::string> command = {"gdb", "-q", "-ex", RunInGdb(kFibersGdbScript), "-ex", RunInGdb(kStopGdbScript)};
+  if (at_violation) command.insert(command.end(), {"-ex", "tbreak orrery_violation"});
+  command.insert(command.end(), {"-ex", "run", "-ex", "python show_stop()", "--args",
+                                 std::filesystem::read_symlink("/proc/self/exe", unused).string()});
   std::ifstream own("/proc/self/cmdline");
   std::string word;
   std::getline(own, word, '\0');

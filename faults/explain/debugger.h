@@ -2,12 +2,18 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "runtime/base/status.h"
 #include "sim/event_log.h"
 
 namespace orrery::faults {
+
+/// What --break-at takes besides the number of an event.
+inline constexpr std::string_view kBreakAtViolation = "violation";
+/// Why `text` is no argument of --break-at; empty if it is one.
+std::string CheckBreakAt(const std::string& text);
 
 /// Stops the process in its debugger when one event is recorded, which is before the event is handled.
 class BreakAtEvent final : public sim::EventSink {
@@ -26,9 +32,9 @@ class BreakAtEvent final : public sim::EventSink {
   sim::EventSink* next_;
 };
 
-/// Returns Ok if a debugger is attached. Otherwise replaces this process by gdb, which runs the same command line;
-/// kNotFound if there is no gdb.
-Status EnsureDebugger();
+/// Returns Ok if a debugger is attached. Otherwise replaces this process by gdb, which runs the same command line
+/// and knows the command `fibers`; kNotFound if there is no gdb. `at_violation`: it stops in orrery_violation.
+Status EnsureDebugger(bool at_violation);
 
 /// Replaces this process by `command`, which is looked for in PATH. Returns only if that fails.
 Status ReplaceProcess(std::vector<std::string> command);

@@ -52,6 +52,8 @@ class ExcerptChooser {
     } else if (subject_.keys.empty() && subject_.txns.empty()) {
       ChooseLanes();
     }
+    ChooseDisks();
+    ChooseNotes();
     ChooseCauses();
     if (!chosen_.empty()) ChooseContext();
     return {chosen_.begin(), chosen_.end()};
@@ -76,7 +78,7 @@ class ExcerptChooser {
   bool IsFault(const TimelineEvent& event) const {
     if (event.lane == "nemesis" || (event.kind == "note" && event.lane.starts_with("program/"))) return true;
     if (event.kind == "boot") return !event.actor.ends_with("/boot1");
-    return event.kind == "crash" || event.kind == "exit";
+    return event.kind == "crash" || event.kind == "exit" || event.kind == "disk_error";
   }
 
   /// The last `count` matches in [begin_, end_].
@@ -127,6 +129,8 @@ class ExcerptChooser {
 
   void ChooseRegions() {
     const Subject with_relatives{.regions = RegionsWithRelatives()};
+    // Changes have a share of their own, so that many lines of logs do not crowd them out.
+    TakeAround(count_ / 4, 0, [&](const TimelineEvent& event) { return subject_.HasRegionOf(event) && IsRegionChange(event.kind); });
     TakeAround(count_, 0, [&](const TimelineEvent& event) {
       return with_relatives.HasRegionOf(event) &&
              (IsRegionChange(event.kind) || event.kind == "replica" || event.kind == "log" || event.kind == "fault");
@@ -146,6 +150,28 @@ class ExcerptChooser {
     TakeAround(count_ / 2, 0, [&](const TimelineEvent& event) {
       return of_lane(event) && (IsRegionChange(event.kind) || event.kind == "log" || event.kind == "replica");
     });
+  }
+
+  /// What the disks of the subject's stores did last, and what they failed to keep.
+  void ChooseDisks() {
+    const auto take = [this](size_t count, std::string_view kind) {
+      TakeAround(count, 0, [&](const TimelineEvent& event) { return event.kind == kind && subject_.lanes.contains(event.lane); });
+    };
+    take(count_ / 3, "disk");
+    for (const std::string_view kind : {"disk_error", "lost", "dropped"}) take(count_ / 8, kind);
+  }
+
+  /// What a module has said during its chosen steps, and just before it reported a violation.
+  void ChooseNotes() {
+    for (const size_t i : std::set(chosen_)) {
+      if (events_[i].kind != "client" || !events_[i].text.starts_with("step ")) continue;
+      for (size_t before = i; before-- > 0;) {
+        if (events_[before].lane != events_[i].lane) continue;
+        if (events_[before].kind == "begin") break;
+        if (events_[before].kind == "note") chosen_.insert(before);
+      }
+    }
+    TakeAround(count_ / 4, 0, [&](const TimelineEvent& event) { return event.kind == "note" && event.event == events_[pivot_].event; });
   }
 
   /// Another transaction's request may have removed a lock: the next reply of that store about the key.

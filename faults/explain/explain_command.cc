@@ -18,7 +18,7 @@ struct ExplainArguments {
   RunSource source;
   ExplainOptions options;
   std::vector<std::string> keys;
-  uint64_t break_at = 0;
+  std::string break_at;
 };
 
 /// A key may be given as it is, or escaped as explanations print it.
@@ -38,14 +38,32 @@ CLI::Validator WholeNumber(uint64_t least) {
   return {check, ""};
 }
 
-Status RunExplain(ExplainArguments& arguments) {
-  if (arguments.break_at != 0) {
-    std::vector<std::string> command = RunCommand(arguments.source);
-    command.insert(command.end(), {"--break-at", std::to_string(arguments.break_at)});
-    return ReplaceProcess(std::move(command));
+/// What `run --break-at` needs to stop where the run first went wrong. A check that runs all the time stops by itself,
+/// and so does a crash. One that reads a history comes too late, so the run stops at the event that dates the violation.
+Result<std::string> PlaceOfViolation(const RunSource& source) {
+  ORRERY_ASSIGN_OR_RETURN(const Timeline timeline, LoadTimeline(source));
+  if (timeline.outcome == "ok") {
+    return Status(StatusCode::kNotFound, "the run passes, so there is no violation to stop at");
   }
+  if (!timeline.violation || timeline.outcome.ends_with("-crashed")) return std::string(kBreakAtViolation);
+  const TimelineEvent& event = timeline.events[*timeline.violation];
+  const bool stops_by_itself = event.kind == "violation" || event.kind == "verdict" || event.event == 0;
+  return stops_by_itself ? std::string(kBreakAtViolation) : std::to_string(event.event);
+}
+
+Status Debug(const RunSource& source, std::string place) {
+  if (place == kBreakAtViolation) {
+    ORRERY_ASSIGN_OR_RETURN(place, PlaceOfViolation(source));
+  }
+  std::vector<std::string> command = RunCommand(source);
+  command.insert(command.end(), {"--break-at", place});
+  return ReplaceProcess(std::move(command));
+}
+
+Status RunExplain(ExplainArguments& arguments) {
+  if (!arguments.break_at.empty()) return Debug(arguments.source, arguments.break_at);
   for (const std::string& key : arguments.keys) arguments.options.asked.keys.insert(EscapedKey(key));
-  arguments.options.arguments = RunArguments(arguments.source);
+  arguments.options.command = ExplainCommand(arguments.source);
   ORRERY_ASSIGN_OR_RETURN(Timeline timeline, LoadTimeline(arguments.source));
   ORRERY_ASSIGN_OR_RETURN(const std::string text, Explain(std::move(timeline), arguments.options));
   fmt::print("{}", text);
@@ -72,8 +90,9 @@ void AddExplain(CLI::App& app, const std::string& scenario_folder, std::function
       ->check(WholeNumber(0));
   command->add_option("--until", options.until_event, "End the history at this event")->check(WholeNumber(1));
   command->add_flag("--full", options.full, "Do not shorten lines");
-  command->add_option("--break-at", arguments->break_at, "Instead, replay under gdb and stop at this event")
-      ->check(WholeNumber(1));
+  command->add_option("--break-at", arguments->break_at, "Instead, replay under gdb and stop at this event or at the violation")
+      ->type_name("EVENT|violation")
+      ->check(CheckBreakAt);
   command->callback([arguments, &action] {
     action = [arguments] {
       const Status status = RunExplain(*arguments);

@@ -71,6 +71,18 @@ class Failing(Case):
         self.assertRegex(text, rf"first false here:\n +[\d.]+ +{self.events} invariant +violation durable-log-kept")
         self.assertRegex(text, r"(?s)History of region \d+.* crash +power_loss.* starts in term .*\n>> .* violation")
 
+    def test_the_cause_is_named_with_its_store_and_file(self):
+        text = self.explain(*self.source)
+        store = re.search(r"store (\d) started with", text)[1]
+        self.assertRegex(text, rf"store {store} lost \d+ bytes of engine/\S+ that it had synced.*: its disk ignores fsync")
+        self.assertRegex(call("run", *self.source).stdout, rf"\nstore {store} lost \d+ bytes .*\n(store .*\n)*repro: .*  # commit \w+")
+
+    def test_gdb_stops_in_the_check_that_fails_and_knows_the_fibers(self):
+        done = call("explain", self.capsule, "--break-at", "violation", input="info locals\nfibers operator\nkill\nquit\n")
+        self.assertRegex(done.stdout, r"Stopped at the violation.*\n#\d+ .*orrery::faults::", done.stderr)
+        self.assertIn("scheduler 0x", done.stdout, done.stderr)
+        self.assertEqual("build/dev/orrery-sim" in done.stdout, bool(re.search("No locals|No symbol table", done.stdout + done.stderr)))
+
     def test_a_capsule_is_explained_as_its_seed(self):
         lines = [self.explain(*source).split("\nMore:")[0] for source in (self.source, [self.capsule])]
         self.assertEqual(*(text.split("\n", 1)[1] for text in lines))
@@ -92,6 +104,8 @@ class Failing(Case):
         (self.lab / "bank.toml").write_text(SCENARIO)
         self.assertIn("name it with --scenario", self.refused(self.lab / "bank.toml"))
         self.assertIn('"abc" is not a whole number', self.refused(self.capsule, "--txn", "abc"))
+        self.assertIn('"soon" is neither', self.refused(self.capsule, "--break-at", "soon"))
+        self.assertIn("the run passes", self.refused("--scenario", "quiet", "--break-at", "violation"))
         self.assertIn("nowhere", self.refused("--scenario", "nowhere"))
         self.assertIn("the run has no region 77", self.refused(*self.source, "--region", 77))
         self.assertIn("nearby are", self.refused(*self.source, "--key", "counter/"))

@@ -18,6 +18,7 @@ constexpr size_t kLineBytesMax = 600;
 constexpr size_t kWitnessLinesShownMax = 24;
 constexpr size_t kOtherAnomaliesMax = 4;
 constexpr size_t kUnknownOutcomesMax = 10;
+constexpr size_t kSyncedLossesMax = 8;
 constexpr size_t kLongKeyBytes = 100;
 constexpr size_t kSimilarKeysMax = 8;
 
@@ -65,6 +66,7 @@ class Explainer {
   std::string Text() {
     text_ = fmt::format("{}: {}\n", timeline_.title, timeline_.outcome);
     if (timeline_.violation) AddViolation();
+    if (timeline_.violation && options_.asked.empty()) AddSyncedLosses();
     AddAnomalies();
     if (timeline_.violation || !options_.asked.empty()) {
       AddExcerpt();
@@ -98,6 +100,24 @@ class Explainer {
     const bool at_end = timeline_.events[*timeline_.violation].kind == "verdict";
     text_ += at_end ? "\nThe failure shows only at the end of the run:\n" : "\nThe invariant was first false here:\n";
     AddEvent(*timeline_.violation);
+  }
+
+  /// A disk that ignores fsync explains any failure. One that has lost a file's name may be harmless, so it counts only
+  /// at a store that the witness names.
+  void AddSyncedLosses() {
+    std::vector<size_t> of_subject;
+    std::vector<size_t> of_liars;
+    for (size_t i = 0; i < timeline_.violation.value_or(0); ++i) {
+      const TimelineEvent& event = timeline_.events[i];
+      if (event.kind != "lost") continue;
+      if (subject_.lanes.contains(event.lane)) of_subject.push_back(i);
+      if (event.text.ends_with("ignores fsync")) of_liars.push_back(i);
+    }
+    const std::vector<size_t>& losses = of_subject.empty() ? of_liars : of_subject;
+    if (losses.empty()) return;
+    const size_t first = options_.full ? 0 : losses.size() - std::min(losses.size(), kSyncedLossesMax);
+    text_ += fmt::format("\nBefore that, a power loss took data that had been synced{}:\n", first > 0 ? ", last this" : "");
+    for (size_t i = first; i < losses.size(); ++i) AddEvent(losses[i]);
   }
 
   void AddAnomalies() {
@@ -174,9 +194,9 @@ class Explainer {
     AddOwners(chosen);
     if (!options_.asked.empty()) return;
     text_ += fmt::format(
-        "\nMore: orrery-sim explain {} [--key KEY | --txn START_TS | --region ID] [--lines N] [--full]\n"
-        "Debug: orrery-sim explain {} --break-at {}\n",
-        options_.arguments, options_.arguments, timeline_.events[pivot].event);
+        "\nMore: {0} [--key KEY | --txn START_TS | --region ID] [--lines N] [--full]\n"
+        "Debug: {0} --break-at {1}\n",
+        options_.command, timeline_.events[pivot].event);
   }
 
   /// Says whose the transactions are that changed something in the excerpt.

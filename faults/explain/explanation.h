@@ -14,7 +14,7 @@ struct ExplainOptions {
   std::optional<size_t> lines;
   std::optional<uint64_t> until_event;  ///< Ends the excerpt there.
   bool full = false;                    ///< No line is shortened.
-  std::string arguments;                ///< What names the run on a command line.
+  std::string command;                  ///< What explains the run on a command line.
 };
 
 /// The text of `orrery-sim explain` (docs/simulate/explain.md). kNotFound if the run has nothing about a key,

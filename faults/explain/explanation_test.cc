@@ -73,7 +73,7 @@ TEST_CASE("Explain: the witness dates the violation, and its key's history has t
     const Timeline timeline = TornTransfer(with_anomaly);
     CHECK(timeline.events.at(timeline.violation.value()).event == 30);
     CHECK(timeline.anomaly.has_value() == with_anomaly);
-    const Result<std::string> text = Explain(timeline, {.arguments = "x.toml"});
+    const Result<std::string> text = Explain(timeline, {.command = "explain x.toml"});
     CHECK(Shows(text, "lock      key \"b\""));
     CHECK(Shows(text, "kill#1 store1"));
     CHECK(Shows(text, "region 7 term 3"));
@@ -156,6 +156,24 @@ TEST_CASE("Explain: a Redis key has its commands, and is found although the trac
   CHECK(timeline.events.at(2).keys == Texts{"k"});
   CHECK(timeline.events.at(3).keys == Texts{"k"});
   CHECK(Shows(Explain(timeline, {.asked = {.keys = {std::string(300, 'j')}}}), "start_ts 6"));
+}
+
+TEST_CASE("Explain: a store that exits is dated by its exit, and comes with what its disk did") {
+  Timeline timeline{.outcome = "unexplained-exit", .words = "node2 exited by itself at 3.000 s: CORRUPTION: gap"};
+  timeline.events = ParseTrace(
+      "1.0 1 node2/disk disk sync a.jnl at 9 +0 IO_ERROR\n"
+      "2.0 2 node1/boot1 crash power_loss\n"
+      "2.0 - node1/disk lost lost 7 bytes of b.jnl that it had synced\n"
+      "2.0 - node2/disk lost lost 9 bytes of a.jnl that it had synced\n"
+      "3.0 3 node2/boot2 exit CORRUPTION: gap\n"
+      "4.0 - invariant verdict unexplained-exit\n");
+  MarkWitness(timeline, 0);
+  CHECK(timeline.events.at(timeline.violation.value()).kind == "exit");
+  const Result<std::string> text = Explain(timeline, {});
+  CHECK(Shows(text, "took data that had been synced:\n"));
+  CHECK(Shows(text, "store 2 lost 9 bytes of a.jnl"));
+  CHECK(Shows(text, "disk_error sync a.jnl"));
+  CHECK(!Shows(text, "b.jnl"));
 }
 
 TEST_CASE("WithShortLists: a long list keeps the elements of the subject") {

@@ -14,6 +14,7 @@
 #include "faults/capsule/scratch_folder.h"
 #include "faults/explain/backtrace.h"
 #include "faults/explain/witness.h"
+#include "faults/module/module.h"
 #include "faults/process/interrupt.h"
 #include "faults/scenario/scenario.h"
 #include "faults/shrink/answers.h"
@@ -25,6 +26,8 @@ namespace {
 
 /// Raft's messages are many, and explain something only just before a violation in their region.
 constexpr size_t kRaftMessagesKept = 40;
+/// So are disk operations, before a violation that concerns what their store has made durable.
+constexpr size_t kDiskOperationsKept = 12;
 constexpr size_t kCrashReportLinesMax = 24;
 
 std::string FirstLines(const std::string& text, size_t count) {
@@ -72,14 +75,22 @@ bool IsOfWorkload(const nlohmann::json& report) {
   });
 }
 
-void DropRaftMessages(Timeline& timeline) {
+/// Drops most Raft messages and disk operations.
+void DropDetails(Timeline& timeline) {
   std::vector<bool> dropped(timeline.events.size());
-  size_t kept = 0;
+  const bool concerns_disk = timeline.words.find("synced") != std::string::npos;
+  size_t messages = 0;
+  size_t operations = 0;
   for (size_t i = timeline.events.size(); i-- > 0;) {
     const TimelineEvent& event = timeline.events[i];
-    if (event.kind != "raft" || i == timeline.violation) continue;
-    dropped[i] = !timeline.violation || i > *timeline.violation || !timeline.subject.HasRegionOf(event) ||
-                 ++kept > kRaftMessagesKept;
+    if (i == timeline.violation) continue;
+    const bool leads_there = timeline.violation && i < *timeline.violation;
+    if (event.kind == "raft") {
+      dropped[i] = !leads_there || !timeline.subject.HasRegionOf(event) || ++messages > kRaftMessagesKept;
+    } else if (event.kind == "disk") {
+      dropped[i] = !leads_there || !concerns_disk || !timeline.subject.lanes.contains(event.lane) ||
+                   ++operations > kDiskOperationsKept;
+    }
   }
   for (std::optional<size_t>* index : {&timeline.violation, &timeline.anomaly}) {
     if (*index)
@@ -119,6 +130,10 @@ std::string RunArguments(const RunSource& source) {
                      by_default ? "" : " --scenarios-dir " + QuoteForShell(source.scenario_folder));
 }
 
+std::string ExplainCommand(const RunSource& source) {
+  return "orrery-sim " + LoadOption() + "explain " + RunArguments(source);
+}
+
 Result<Timeline> LoadTimeline(const RunSource& source) {
   const InterruptWatch interrupts;  // So that the folder is removed.
   const ScratchFolder folder;
@@ -130,7 +145,7 @@ Result<Timeline> LoadTimeline(const RunSource& source) {
       .title = fmt::format("{} seed {}", report.value("scenario", ""), report.value("seed", uint64_t{0})),
       .outcome = report.value("outcome", ""),
       .words = report.value("words", ""),
-      .repro = fmt::format("orrery-sim {} {}", source.file.empty() ? "run" : "replay", RunArguments(source))};
+      .repro = fmt::format("orrery-sim {}{} {}", LoadOption(), source.file.empty() ? "run" : "replay", RunArguments(source))};
   ORRERY_ASSIGN_OR_RETURN(const std::string trace, ReadWholeFile(trace_path));
   timeline.events = ParseTrace(trace);
   AddAnswers(timeline, ReadHistories(folder.path()));
@@ -139,7 +154,7 @@ Result<Timeline> LoadTimeline(const RunSource& source) {
                               ? Locate(source, timeline, report.value("events", uint64_t{0}))
                               : 0);
   }
-  DropRaftMessages(timeline);
+  DropDetails(timeline);
   return timeline;
 }
 

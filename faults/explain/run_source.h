@@ -29,6 +29,8 @@ void AddRunSource(CLI::App& command, const std::string& scenario_folder, RunSour
 std::vector<std::string> RunCommand(const RunSource& source);
 /// What names the run on a shell's command line: "--scenario redis --seed 7".
 std::string RunArguments(const RunSource& source);
+/// The command line that explains it: "orrery-sim explain --scenario redis --seed 7".
+std::string ExplainCommand(const RunSource& source);
 
 /// Repeats the run in a child process, so that a node's crash ends only that, and marks the violation and its witness.
 /// Blocks until the run has ended. Fails with the child's message if the run cannot start.

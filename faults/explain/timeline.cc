@@ -105,8 +105,9 @@ class TraceParser {
     const std::string_view actor = TakeWord(line);
     std::string_view kind = TakeWord(line);
     if (IsOneOf(kind,
-                {"", "delivery", "disk", "job", "job_done", "timer", "disconnect", "background", "stream", "machine"}))
+                {"", "delivery", "job", "job_done", "timer", "disconnect", "background", "stream", "machine"}))
       return;
+    if (kind == "disk" && (line.ends_with(" IO_ERROR") || line.ends_with(" NO_SPACE"))) kind = "disk_error";
     if (kind == "log" && TakePrefix(line, "debug ")) kind = KindOfDebugLine(actor, line);
     if (kind.empty() || (kind == "log" && line.find(" leads in term ") != std::string_view::npos)) return;
     event.time_nanos = int64_t{*whole} * 1'000'000'000 + *nanos;
@@ -115,7 +116,10 @@ class TraceParser {
     event.lane = LaneOf(event.actor);
     event.kind = actor == "nemesis" ? "fault" : AsciiOnly(kind);
     event.text = AsciiOnly(line);
-    FindSubjects(event);
+    if (IsOneOf(kind, {"lost", "dropped"}) && event.lane.starts_with("node")) {
+      event.text.insert(0, "store " + event.lane.substr(4) + " ");
+    }
+    if (kind != "disk") FindSubjects(event);
     if (kind == "client") AddRequested(event);
     events_.push_back(std::move(event));
   }

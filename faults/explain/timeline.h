@@ -17,7 +17,8 @@ struct TimelineEvent {
   std::string lane;        ///< The machine or client: "node2", "bank0/client1", "network", "nemesis", "invariant".
   /// "begin" and "client" (start and end of an operation), "request", "reply", "no_reply", "lock", "unlock", "commit",
   /// "rollback", "collect", "write", "safe_point", "fence", "leader", "region", "split", "merge", "replica",
-  /// "snapshot", "raft", "redis", "fault", "crash", "boot", "exit", "log", "note", "anomaly", "violation", "verdict".
+  /// "snapshot", "raft", "redis", "fault", "crash", "boot", "exit", "log", "note", "anomaly", "violation", "verdict";
+  /// of disks "disk", "disk_error", "lost" (synced bytes) and "dropped" (others).
   std::string kind;
   std::string text;  ///< One line of printable ASCII; other bytes are escaped.
   /// Escaped as in `text`, without the quotes: account/000007. The rows of a Redis key have that key's name.
@@ -40,7 +41,7 @@ struct Subject {
   bool empty() const { return keys.empty() && txns.empty() && regions.empty() && lanes.empty(); }
 };
 
-/// A run as `explain` and `view` show it. Messages, timers, jobs and disk operations are left out.
+/// A run as `explain` and `view` show it. Messages, timers, jobs and most disk operations are left out.
 struct Timeline {
   std::string title;                  ///< "transactions seed 3".
   std::string outcome;                ///< "ok", or the name of what failed.

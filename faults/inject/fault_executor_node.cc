@@ -36,6 +36,7 @@ Lane LaneOf(std::string_view how) {
 
 Status FaultExecutor::ExecuteProcess(const FaultEntry& fault) {
   if (fault.kind == FaultKind::kPowerLossAll) return BlackOut(fault);
+  if (fault.kind == FaultKind::kZoneOutage) return CrashForAWhile(fault, CrashKind::kPowerLoss);
   const NodeId node = fault.targets.at(0);
   ORRERY_RETURN_IF_ERROR(RequireUp(StoreOf(node)));
   switch (fault.kind) {
@@ -52,10 +53,11 @@ Status FaultExecutor::ExecuteProcess(const FaultEntry& fault) {
 }
 
 Status FaultExecutor::CrashForAWhile(const FaultEntry& fault, CrashKind kind) {
-  const StoreId store = StoreOf(fault.targets.at(0));
-  world_.Crash(NodeIdOf(store), kind);
-  cluster_.HoldDown(store, true);
-  BootLater(fault, fault.lasts, store);
+  for (const NodeId node : fault.targets) {
+    world_.Crash(node, kind);
+    cluster_.HoldDown(StoreOf(node), true);
+    BootLater(fault, fault.lasts, StoreOf(node));
+  }
   return Status::Ok();
 }
 

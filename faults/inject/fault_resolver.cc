@@ -32,6 +32,16 @@ uint16_t AnyMethod(Random& random) {
   return kMethodTable[random.Below(std::size(kMethodTable))].number;
 }
 
+/// A store without a zone is alone in its own.
+std::vector<NodeId> ZoneOf(const SimCluster& cluster, StoreId member) {
+  const std::string zone = cluster.LabelsOf(member)["zone"];
+  std::vector<NodeId> nodes;
+  for (const StoreId store : cluster.stores()) {
+    if (zone.empty() ? store == member : cluster.LabelsOf(store)["zone"] == zone) nodes.push_back(NodeIdOf(store));
+  }
+  return nodes;
+}
+
 }  // namespace
 
 ClusterOracle::Seen FaultResolver::SeenOf(Moment moment) const {
@@ -197,6 +207,10 @@ bool FaultResolver::ResolveProcess(FaultEntry& fault, Random& random, Duration l
     BlackOut(fault, random, lasts);
     return true;
   }
+  if (fault.kind == FaultKind::kZoneOutage) {
+    fault.targets = ZoneOf(cluster_, LeaderOrAny(random));
+    return true;
+  }
   const StoreId leader = cluster_.oracle().LeaderOf(AnyRegion(random));
   const std::optional<StoreId> victim = fault.kind == FaultKind::kRestartInLease
                                             ? (leader.valid() ? std::optional(leader) : std::nullopt)
@@ -233,7 +247,8 @@ void FaultResolver::CrashLoop(FaultEntry& fault, Random& random) const {
 /// From a third of the reserve to a little more than all of it.
 void FaultResolver::LowSpace(FaultEntry& fault, Random& random) const {
   const uint64_t reserve = std::max(cluster_.shape().options.reserve_bytes, kSimulatedReserveBytes);
-  fault.amount = static_cast<int64_t>(reserve / 3 + random.Below(reserve));
+  const auto room = static_cast<int64_t>(reserve / 3 + random.Below(reserve));
+  fault.amount = std::min(room, FaultFieldsOf(fault.kind).amount.max);
   if (random.Chance(0.5)) return;
   fault.targets.clear();
   for (const StoreId store : cluster_.stores()) fault.targets.push_back(NodeIdOf(store));

@@ -114,6 +114,7 @@ void Nemesis::Begin(size_t plan_index, uint64_t ordinal, StoreId there) {
   std::optional<FaultEntry> fault = resolver_.Resolve(plan.kind, random, lasts);
   if (fault && plan.aim != Aim::kUsual && !resolver_.TakeAim(*fault, plan.aim, there)) fault.reset();
   if (fault) {
+    if (plan.factor.first != 0) fault->amount = random.Split("factor").Between(plan.factor.first, plan.factor.second);
     fault->id = id;
     fault->at = world_.Now() - started_;
     if (!executor_.Execute(*fault).ok()) fault.reset();

@@ -22,13 +22,15 @@ struct JudgedShare {
   }
 };
 
-/// "judged under faults: catch_up 91 %, failures 69 %"; empty if nothing was counted.
+/// "the availability checks covered 91 % of the replicas' time, 69 % of the operations for failures"; empty if nothing
+/// was counted.
 inline std::string ToString(const std::map<std::string, JudgedShare>& shares) {
   std::string text;
   for (const auto& [name, share] : shares) {
     if (share.total == 0) continue;
-    text += text.empty() ? "judged under faults: " : ", ";
-    text += name + " " + std::to_string(100 * share.judged / share.total) + " %";
+    text += text.empty() ? "the availability checks covered " : ", ";
+    text += std::to_string(100 * share.judged / share.total) + " % ";
+    text += name == "catch_up" ? "of the replicas' time" : "of the operations for " + name;
   }
   return text;
 }

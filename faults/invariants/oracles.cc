@@ -6,6 +6,7 @@
 #include <set>
 
 #include "faults/invariants/log_durability.h"
+#include "faults/run/violation.h"
 #include "raft/core/raft.h"
 #include "sim/world.h"
 
@@ -346,6 +347,7 @@ void ClusterOracle::OnStateHash(StoreId store, Place place, const StateHash& sta
 void ClusterOracle::Break(std::string law, std::string words, std::string kind) {
   if (verdict_.verdict != LawReport::Verdict::kHolds) return;
   verdict_ = LawReport::Broken(std::move(law), std::move(words), std::move(kind));
+  orrery_violation();
 }
 
 }  // namespace orrery::faults

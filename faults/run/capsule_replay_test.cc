@@ -284,6 +284,37 @@ TEST_CASE("Replay: what the capsule promises and does not come is not reproduced
     CHECK(verdict.ExitCode({.exit_code = shows_nothing}) == shows_nothing);
   }
   CHECK(ReplayText(replayed.report, verdict).ends_with("not reproduced: expected safety/lost-write, got ok\n"));
+  CHECK(ReplayText(replayed.report, verdict).find("recorded by") == std::string::npos);
+  recorded.capsule.build = {.commit = "abc1234\n", .patch = "77", .rocksdb = "1.2.3", .modules = "88"};
+  const std::string text = ReplayText(replayed.report, JudgeReplay(recorded.capsule, replayed.report, true, ThisBuild()));
+  CHECK(text.find("recorded by: commit abc1234\\x0a with uncommitted changes 77, RocksDB 1.2.3, modules 88\nreplayed by: " +
+                  ToString(ThisBuild()) + "\nThe builds differ") != std::string::npos);
+}
+
+TEST_CASE("Replay: a capsule keeps a deployment, with whole zones that fail and the factors of its faults") {
+  Result<Scenario> scenario = LoadScenario("zones", "workloads/scenarios");
+  REQUIRE_MESSAGE(scenario.ok(), scenario.status().ToString());
+  scenario->config_path = "c.toml";
+  REQUIRE(SetConfig(*scenario, "cluster_id = 1\n[[store]]\nid = 1\naddress = 'a:1'\n[raft]\ntick_ms = 77", "c").ok());
+  scenario->random_knobs = false;
+  scenario->safety = seconds(2);
+  scenario->safety_only_share = 1;
+  for (FaultPlan& fault : scenario->faults) fault.every = seconds(1);
+  const Recorded recorded = Record(*scenario, 1);
+  CHECK_MESSAGE(recorded.report.outcome == "ok", recorded.report.words);
+  CHECK(recorded.capsule.cluster.knobs.at("region.tick_nanoseconds") == 77'000'000);
+  CHECK(recorded.report.plans.at("zone_outage") > 0);
+  CHECK(recorded.report.plans.at("slow_disk") > 0);
+  for (const FaultEntry& fault : recorded.capsule.faults) {
+    if (fault.kind == FaultKind::kSlowLink) CHECK(fault.amount == 50);
+    if (fault.kind == FaultKind::kSlowDisk) CHECK(fault.amount <= 20);
+    if (fault.kind != FaultKind::kZoneOutage) continue;
+    REQUIRE(fault.targets.size() == 2);
+    CHECK(fault.targets[1].value() == fault.targets[0].value() + 3);
+  }
+  const Recorded replayed = Replay(recorded.capsule);
+  CHECK(replayed.capsule.cluster.driver.zones == scenario->zones);
+  CHECK(replayed.report.fingerprint.ToString() == recorded.report.fingerprint.ToString());
 }
 
 TEST_CASE("Initialisation: two voters may end it late only by the time for which they were paused") {

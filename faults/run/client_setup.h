@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <vector>
 
 #include "faults/cluster/operation_feed.h"
 #include "faults/scenario/run_plan.h"
@@ -10,6 +11,10 @@
 
 /// What a workload's client starts with. Nothing here suspends.
 namespace orrery::faults {
+
+/// The workloads of `plan`, ready to run on `cluster`, which outlives their use. Requires: their names and options are
+/// valid.
+std::vector<std::unique_ptr<Workload>> MakeWorkloads(const RunPlan& plan, SimCluster& cluster);
 
 /// An application's cluster file lists only the founders, so it has to learn the other addresses from the cluster.
 /// Admin workloads keep all: they call every store by its id, as an operator does who has the complete list.

@@ -17,6 +17,7 @@ inline bool WasOnlyDeclined(const WorkloadStats& before, const WorkloadStats& af
 
 /// For traces: "put key 3 #17".
 inline std::string Describe(const Operation& operation) {
+  if (operation.kind == OperationKind::kStep) return fmt::format("step #{}", operation.ordinal);
   return fmt::format("{} key {} #{}", OperationKindName(operation.kind), operation.key, operation.ordinal);
 }
 

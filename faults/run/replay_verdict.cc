@@ -11,7 +11,7 @@ namespace orrery::faults {
 
 ReplayVerdict JudgeReplay(const Capsule& capsule, const SimulationReport& report, bool own_choices,
                           const BuildId& this_build) {
-  ReplayVerdict verdict{.expected = capsule.expected.signature, .shown = Signature(report)};
+  ReplayVerdict verdict{.expected = capsule.expected.signature, .shown = Signature(report), .recorded_by = capsule.build, .replayed_by = this_build};
   verdict.reproduced = verdict.expected == verdict.shown;
   verdict.same_build = capsule.build == this_build && this_build.commit != "unknown";
   const bool comparable =
@@ -25,6 +25,8 @@ std::string ReplayJson(const Capsule& capsule, const SimulationReport& report, c
   json["expected_signature"] = verdict.expected;
   json["reproduced"] = verdict.reproduced;
   json["same_build"] = verdict.same_build;
+  json["recorded_build"] = ToString(verdict.recorded_by);
+  json["this_build"] = ToString(verdict.replayed_by);
   json["other_fingerprint"] = verdict.other_fingerprint;
   const std::vector<std::string> kinds = KindsIn(capsule);
   json["kinds"] = kinds;
@@ -43,6 +45,12 @@ std::string ReplayText(const SimulationReport& report, const ReplayVerdict& verd
         "another fingerprint than the capsule's, on the same build: it was edited since, or this is nondeterminism\n";
   }
   text += report.ToText();
+  if (verdict.recorded_by != verdict.replayed_by) {
+    text += fmt::format("recorded by: {}\nreplayed by: {}\n", ToString(verdict.recorded_by), ToString(verdict.replayed_by));
+    if (!verdict.reproduced) {
+      text += "The builds differ, so this does not prove a fix: an unrelated change can make a capsule miss its bug.\n";
+    }
+  }
   text += verdict.reproduced ? fmt::format("reproduced: {}\n", verdict.shown)
                              : fmt::format("not reproduced: expected {}, got {}\n", verdict.expected, verdict.shown);
   return text;

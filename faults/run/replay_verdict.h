@@ -17,6 +17,8 @@ struct ReplayVerdict {
   bool other_fingerprint = false;
   std::string expected;  ///< Signature that the capsule promises.
   std::string shown;     ///< Signature of the run.
+  BuildId recorded_by = {};
+  BuildId replayed_by = {};
 
   /// The code of the reproduced failure (kOk for a capsule that promises that all is well), else kNotReproduced; but
   /// kHarness and kUndecided stand: such a run showed nothing.

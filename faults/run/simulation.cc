@@ -4,8 +4,6 @@
 
 #include <algorithm>
 #include <ctime>
-#include <filesystem>
-#include <fstream>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -23,6 +21,7 @@
 #include "faults/invariants/outcome_watch.h"
 #include "faults/invariants/slow_store_invariant.h"
 #include "faults/invariants/snapshot_cost_invariant.h"
+#include "faults/module/module_workload.h"
 #include "faults/readback/read_back.h"
 #include "faults/recovery/recovery_drill.h"
 #include "faults/run/client_names.h"
@@ -31,11 +30,14 @@
 #include "faults/run/cost_meter.h"
 #include "faults/run/failure.h"
 #include "faults/run/final_drain.h"
+#include "faults/run/findings.h"
+#include "faults/run/history_files.h"
 #include "faults/run/operation_text.h"
 #include "faults/run/pause_watch.h"
 #include "faults/run/recording.h"
 #include "faults/run/rest_check.h"
 #include "faults/run/signature.h"
+#include "faults/run/violation.h"
 #include "faults/scenario/run_plan.h"
 #include "pd/service/safe_point_notice.h"
 #include "runtime/clock.h"
@@ -45,8 +47,6 @@
 #include "sim/sim_sizes.h"
 #include "sim/trace.h"
 #include "sim/world.h"
-#include "workloads/access/access_workload.h"
-#include "workloads/recording_workload.h"
 #include "workloads/redis/redis_workload.h"
 
 namespace orrery::faults {
@@ -89,24 +89,7 @@ class Simulation {
         watch_(cluster_, plan_.shape.options.region),
         outcomes_(cluster_, watch_.troubles()),
         writer_(cluster_, watch_, SteadyWriter::DrawPace(random_.Split("steady writer"))) {
-    for (const WorkloadPlan& workload : plan_.workloads) {
-      WorkloadOptions own = workload.options;
-      const auto named = [&](const auto& earlier) { return earlier->name() == workload.name; };
-      if (std::any_of(workloads_.begin(), workloads_.end(), named)) {
-        own.key_prefix = fmt::format("{}/", workloads_.size());  // Each has its keys to itself.
-      }
-      Result<std::unique_ptr<Workload>> made = MakeWorkload(workload.name, own);
-      ORRERY_ASSERT_THAT(made.ok(), made.status().ToString());  // Scenario and capsule were validated.
-      workloads_.push_back(std::move(made).value());
-      if (auto* recording = dynamic_cast<RecordingWorkload*>(workloads_.back().get())) {
-        recording->SetRunContext({.workload = NameOf(workloads_.size() - 1), .now = [this] { return world_.Now(); }});
-      }
-      if (auto* access = dynamic_cast<AccessWorkload*>(workloads_.back().get())) {
-        access->ServedAt(cluster_.RedisAddresses());
-      }
-      if (workload.name != RedisWorkload::kName) continue;
-      static_cast<RedisWorkload&>(*workloads_.back()).ServedAt(cluster_.RedisAddresses(), SimCluster::RedisPassword());
-    }
+    workloads_ = MakeWorkloads(plan_, cluster_);
     if (options_.recording != nullptr) options_.recording->Begin(plan_);
     if (options_.glance != nullptr) *options_.glance = [this](SimulationReport& report) { FillCounts(report); };
   }
@@ -124,6 +107,7 @@ class Simulation {
     if (!failure_ && NeedsSnapshotsForEver()) NoProgress("end", "all stores are healthy");
     Judge();
     if (failure_) TraceLine("invariant", "verdict", failure_->outcome + ": " + failure_->words);
+    if (failure_) orrery_violation();
     FillReport();
     return std::move(report_);
   }
@@ -139,9 +123,6 @@ class Simulation {
                              .scenario = plan_.scenario,
                              .repro = plan_.repro};
   }
-
-  /// "bank0".
-  std::string NameOf(size_t workload) const { return fmt::format("{}{}", workloads_[workload]->name(), workload); }
 
   /// Writes the first line of `text` to the trace, if there is one. It is no event, so the fingerprint ignores it.
   void TraceLine(std::string_view actor, std::string_view kind, std::string_view text) const {
@@ -163,7 +144,7 @@ class Simulation {
   }
 
   void RunPhases() {
-    if (!Initialise()) return;
+    if (!Initialise() || !SetUpModules()) return;
     StartWorkloads();
     if (plan_.loses_majority) drill_.StartClients(RecoveryDrill::DrawLoss(random_.Split("loss")));
     if (options_.external != nullptr) options_.external->Start(world_);
@@ -226,12 +207,14 @@ class Simulation {
     const LawReport& first = IsBroken(cluster_.oracle().verdict()) ? cluster_.oracle().verdict() : watch_.verdict();
     if (IsBroken(first) && !std::exchange(violation_traced_, true)) {
       TraceLine("invariant", "violation", first.law + ": " + client_names_.InWitness(first.words));
+      orrery_violation();
     }
     if (Workload* workload = std::exchange(check_due_, nullptr)) {
       const LawReport law = workload->Judge();
       stopped_ = stopped_ || (IsBroken(law) && options_.stop_at.ends_with(":" + law.law));
     }
-    return !cluster_.unexplained_exit().empty() || IsBroken(first) || stopped_;
+    return !cluster_.unexplained_exit().empty() || IsBroken(first) || stopped_ ||
+           std::ranges::any_of(modules_, &ModuleWorkload::has_failed);
   }
 
   /// The watches know of no earlier trouble, so this also waits out what a store refuses after a long pause.
@@ -241,6 +224,23 @@ class Simulation {
     const auto is_ready = [&] { return pauses.AllSettled(cluster_) && cluster_.initialised(); };
     const RunOutcome outcome = world_.RunUntil(is_ready, kInitialisationLimit);
     return Progressed(outcome, "initialise", "the cluster was not initialised");
+  }
+
+  bool SetUpModules() {
+    for (size_t i = 0; i < workloads_.size(); ++i) {
+      auto* const loaded = dynamic_cast<ModuleWorkload*>(workloads_[i].get());
+      if (loaded == nullptr) continue;
+      modules_.push_back(loaded);
+      cluster_.RunOnOperator({"set up", i}, [this, loaded, i](ClientHost& node) {
+        WorkloadClient client = ClientOf(node, 0, random_.Split("set up").Split(i));
+        set_up_ = loaded->SetUp(client, node.DeadlineIn(plan_.liveness_limit));
+      });
+      const RunOutcome outcome = world_.RunUntil([this] { return Broken() || set_up_; }, plan_.liveness_limit + kDrainLimit);
+      if (Broken() || !Progressed(outcome, "set up", "SetUp of a module did not end")) return false;
+      const Status status = std::exchange(set_up_, std::nullopt).value_or(Status());
+      if (!status.ok()) Fail({ExitCode::kLiveness, "no-progress", "set-up", status.ToString()});
+    }
+    return !failure_;
   }
 
   void StartWorkloads() {
@@ -289,6 +289,8 @@ class Simulation {
       });
     }
     const Duration timeout = plan_.workloads[workload_index].options.operation_timeout;
+    // A user's step may take long, fail or give up for reasons of its own.
+    const bool is_judged = dynamic_cast<ModuleWorkload*>(&workload) == nullptr;
     Clock& clock = node.runtime().clock;
     const Instant began = clock.Now();
     while (const std::optional<OperationEntry> entry = feed->Next(clock.Now() - began)) {
@@ -297,18 +299,18 @@ class Simulation {
       if (stop_clients_) break;
       const WorkloadStats before = client.stats;
       const UnknownLaw::Write write = outcomes_.Begin(node, timeout);
-      watch_.OnAsked(self, {.client = &client, .tap = &node.tap(), .workload = workload_index, .timeout = timeout});
+      if (is_judged) watch_.OnAsked(self, {.client = &client, .tap = &node.tap(), .workload = workload_index, .timeout = timeout});
       client.cannot_retry = false;
       client.steps = entry->operation.ordinal;
       if (options_.trace != nullptr) TraceLine(name, "begin", Describe(entry->operation));
       workload.Run(client, entry->operation);
       if (options_.stop_at.starts_with(std::string(workload.name()) + ":")) check_due_ = &workload;
-      if (WasOnlyDeclined(before, client.stats) && !options_.deny_successes) {
+      if (is_judged && WasOnlyDeclined(before, client.stats) && !options_.deny_successes) {
         watch_.OnDeclined(self);
-      } else {
+      } else if (is_judged) {
         watch_.OnAnswered(self, client.stats.acknowledged > before.acknowledged && !options_.deny_successes);
       }
-      outcomes_.End(node, write, before, client);
+      if (is_judged) outcomes_.End(node, write, before, client);
       const WorkloadStats& stats = workload.stats();
       const std::string words =
           options_.trace == nullptr ? std::string() : Describe(entry->operation, before, client.stats);
@@ -515,28 +517,16 @@ class Simulation {
     for (const std::string& name : world_.UnusedLatencies()) {
       report_.stale.push_back({name, "nothing was sent on this way and channel then"});
     }
-    WriteHistories();
+    const Status written = WriteHistories(workloads_, options_.history_folder);
+    if (!written.ok()) Fail({ExitCode::kHarness, "harness", "history", std::string(written.message())});
     report_.outcome = "ok";
     if (!failure_) return;
     report_.exit_code = failure_->code;
     report_.outcome = std::move(failure_->outcome);
     report_.symptom = std::move(failure_->symptom);
     report_.words = std::move(failure_->words);
-  }
-
-  void WriteHistories() {
-    if (options_.history_folder.empty()) return;
-    std::error_code unused;  // A folder that cannot be made shows when its files are written.
-    std::filesystem::create_directories(options_.history_folder, unused);
-    for (size_t i = 0; i < workloads_.size(); ++i) {
-      const std::string text = workloads_[i]->HistoryText();
-      if (text.empty()) continue;
-      const std::string path = fmt::format("{}/{}{}.jsonl", options_.history_folder, workloads_[i]->name(), i);
-      std::ofstream file(path, std::ios::binary);
-      file << text;
-      file.close();
-      if (!file) Fail({ExitCode::kHarness, "harness", "history", "cannot write " + path});
-    }
+    report_.synced_losses = SyncedLossesOf(cluster_);
+    if (report_.outcome == "replica-divergence") report_.words += DifferingRowsOf(cluster_);
   }
 
   const double cpu_start_ = CpuSeconds();
@@ -546,6 +536,8 @@ class Simulation {
   ClockWatch clocks_{plan_.shape};
   ClientNames client_names_{plan_, options_.trace};
   std::vector<std::unique_ptr<Workload>> workloads_;
+  std::vector<ModuleWorkload*> modules_;  ///< Those of them that come from modules.
+  std::optional<Status> set_up_;          ///< What the latest SetUp of one has returned.
   sim::World world_;
   DiskCrashes crashes_{world_};
   ReadBack read_back_{world_, std::bind_front(&SimCluster::Break, &cluster_)};
@@ -573,10 +565,6 @@ class Simulation {
 };
 
 }  // namespace
-
-std::string ReproLine(const std::string& scenario, uint64_t seed) {
-  return fmt::format("repro: orrery-sim run --scenario {} --seed {}", scenario, seed);
-}
 
 SimulationReport RunSimulation(const Scenario& scenario, const SimulationOptions& options) {
   RunPlan plan = DrawPlan(scenario, options.choices);

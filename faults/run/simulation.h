@@ -83,6 +83,7 @@ struct SimulationReport {
   std::string symptom;
   std::string words;  ///< For people; empty if all is well.
   std::string repro;  ///< The line that repeats the run.
+  std::vector<std::string> synced_losses = {};  ///< Of a run that failed: as SyncedLossesOf says (findings.h).
   sim::Fingerprint fingerprint;
   uint64_t events = 0;
   double virtual_seconds = 0;

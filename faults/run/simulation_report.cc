@@ -2,10 +2,15 @@
 
 #include <nlohmann/json.hpp>
 
+#include "faults/run/count_text.h"
 #include "faults/run/signature.h"
 #include "faults/run/simulation.h"
 
 namespace orrery::faults {
+
+std::string ReproLine(const std::string& scenario, uint64_t seed) {
+  return fmt::format("repro: orrery-sim run --scenario {} --seed {}", scenario, seed);
+}
 
 std::string SimulationReport::ToJson() const {
   nlohmann::json json = {{"scenario", scenario},
@@ -14,6 +19,7 @@ std::string SimulationReport::ToJson() const {
                          {"exit_code", static_cast<int>(exit_code)},
                          {"signature", Signature(*this)},
                          {"words", words},
+                         {"synced_losses", synced_losses},
                          {"fingerprint", fingerprint.ToString()},
                          {"events", events},
                          {"virtual_seconds", virtual_seconds},
@@ -51,16 +57,18 @@ std::string SimulationReport::ToJson() const {
 std::string SimulationReport::ToText() const {
   uint64_t fault_count = 0;
   for (const auto& [name, count] : plans) fault_count += count;
-  std::string text = fmt::format(
-      "{} seed {}: {}\n"
-      "  {} stores, {:.1f} virtual s in {:.2f} CPU s, {} events, fingerprint {}\n"
-      "  {} acknowledged, {} failed, {} unknown, {} refused; {} faults of {} kinds, {} restarts, {} replaced, {} "
-      "elections\n",
-      scenario, seed, outcome, stores, virtual_seconds, cpu_seconds, events, fingerprint.ToString(), acknowledged,
-      failed, unknown, refused, fault_count, plans.size(), restarts, replaced, elections);
+  std::string text = fmt::format("{} seed {}: {}\n", scenario, seed, outcome);
+  text += fmt::format("  {}, {:.1f} virtual s in {:.2f} CPU s, {}, fingerprint {}\n", CountText(stores, "store"),
+                      virtual_seconds, cpu_seconds, CountText(events, "event"), fingerprint.ToString());
+  text += fmt::format("  operations: {} acknowledged, {} failed, {} with an unknown outcome, {} refused\n",
+                      acknowledged, failed, unknown, refused);
+  text += fmt::format("  {}{}, {}, {} replaced, {}\n", CountText(fault_count, "fault"),
+                      plans.size() > 1 ? " of " + CountText(plans.size(), "kind") : "", CountText(restarts, "restart"),
+                      CountText(replaced, "store"), CountText(elections, "election"));
   if (const std::string shares = ToString(judged); !shares.empty()) text += "  " + shares + "\n";
   if (safety_only) text += "  this seed skips the checks of placement, garbage collection and sleep after the faults\n";
   if (!words.empty()) text += words + "\n";
+  for (const std::string& loss : synced_losses) text += loss + "\n";
   if (exit_code != sim::ExitCode::kOk) text += repro + "\n";
   return text;
 }

@@ -33,6 +33,7 @@ constexpr FaultInfo kFaults[] = {
     {FaultKind::kKill, "kill", "a process dies; the disk keeps everything that was written"},
     {FaultKind::kPowerLoss, "power_loss", "a machine loses power: unsynced data is lost or torn"},
     {FaultKind::kPowerLossAll, "power_loss_all", "all machines lose power at once and come back one by one"},
+    {FaultKind::kZoneOutage, "zone_outage", "all machines of one zone lose power, and come back together"},
     {FaultKind::kPause, "pause", "a process is paused, then resumed"},
     {FaultKind::kLowMemory, "low_memory",
      "a store is near or above its memory limit for a while; above it, a client tries to make it hold more"},
@@ -144,6 +145,7 @@ FaultLimits LimitsOf(FaultKind kind) {
     case FaultKind::kSwizzleClog:
     case FaultKind::kPartitionHalves:
     case FaultKind::kDelayedDuplicates:
+    case FaultKind::kZoneOutage:
     case FaultKind::kPowerLossAll: return {.aims = false};
     case FaultKind::kFadingLeader: return {.aims = false, .members_min = 3};
     case FaultKind::kPartitionRing: return {.aims = false, .stores_min = 4};

@@ -34,6 +34,7 @@ enum class FaultKind : uint8_t {
   kKill,
   kPowerLoss,
   kPowerLossAll,
+  kZoneOutage,
   kPause,
   kLowMemory,
   kSlowStore,

@@ -101,13 +101,14 @@ std::vector<FaultPlan> ChooseFaults(std::span<const FaultPlan> pool, uint32_t co
   return chosen;
 }
 
-/// Any kind in the table of faults that `is_wanted` accepts, and that applies with a placement driver.
+/// Any kind in the table of faults that `is_wanted` accepts, and that applies in every cluster with a placement
+/// driver.
 template <class IsWanted>
 FaultKind AnyKind(Random random, IsWanted is_wanted) {
   std::vector<FaultKind> kinds;
   for (const FaultInfo& info : AllFaults()) {
     const bool is_static = info.kind == FaultKind::kReplaceStore || info.kind == FaultKind::kReaddStore;
-    if (!is_static && is_wanted(info.kind)) kinds.push_back(info.kind);
+    if (!is_static && info.kind != FaultKind::kZoneOutage && is_wanted(info.kind)) kinds.push_back(info.kind);
   }
   return kinds.at(random.Below(kinds.size()));
 }
@@ -277,7 +278,8 @@ void AddLongFault(const Scenario& pool, Duration start, const Random& random, Sc
                           .lasts = {run.safety, run.safety},
                           .aim = plan.aim,
                           .start = start,
-                          .times = 1});
+                          .times = 1,
+                          .factor = plan.factor});
   }
 }
 

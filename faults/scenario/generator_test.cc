@@ -27,8 +27,8 @@ TEST_CASE("Generator: runs are small, and together they use the whole pool") {
     for (const WorkloadPlan& workload : run.workloads) CHECK(workload.options.keys <= 8);
     for (const std::string& name : IngredientsOf(pool, seed)) missing.erase(name);
   }
-  // These two apply only without a placement driver.
-  CHECK(missing == std::set<std::string>{"readd_store", "replace_store"});
+  // The first two apply only without a placement driver, and the third only with zones.
+  CHECK(missing == std::set<std::string>{"readd_store", "replace_store", "zone_outage"});
 }
 
 TEST_CASE(
@@ -69,7 +69,7 @@ TEST_CASE("Generator: the past draws from every kind of fault, and a failure can
       outlasting += LimitsOf(fault.kind).lasts && fault.start + fault.lasts.high > run.faults.back().start ? 1 : 0;
     }
   }
-  CHECK(missing == std::set<std::string_view>{"readd_store", "replace_store"});
+  CHECK(missing == std::set<std::string_view>{"readd_store", "replace_store", "zone_outage"});
   CHECK(outlasting > 500);
 }
 

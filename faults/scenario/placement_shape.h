@@ -1,6 +1,8 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <vector>
 
 #include "runtime/base/time.h"
 
@@ -17,6 +19,8 @@ struct PlacementShape {
   Duration versions_kept = seconds(12);  ///< The retention. 1 s to 1 h.
   Duration silent_after = seconds(20);   ///< As PlacementConfig's. 5 s to 1 h.
   Duration down_after = minutes(30);     ///< At least `silent_after`, at most 1 h.
+  /// The label "zone" of the machines: they are dealt out to these in turn. Empty: as ClusterShape::labels says.
+  std::vector<std::string> zones = {};
 
   bool operator==(const PlacementShape&) const = default;
 };

@@ -185,7 +185,8 @@ void DrawFeatures(const Random& random, bool is_generated, RunPlan& plan) {
   constexpr double kRareOperationsShare = 1.0 / 3;
   constexpr double kReadBackShare = 1.0 / 3;
   constexpr FaultKind kCrashKinds[] = {FaultKind::kKill,      FaultKind::kPowerLoss,    FaultKind::kPowerLossAll,
-                                       FaultKind::kCrashLoop, FaultKind::kCrashInWrite, FaultKind::kCrashInSync};
+                                       FaultKind::kCrashLoop, FaultKind::kCrashInWrite, FaultKind::kCrashInSync,
+                                       FaultKind::kZoneOutage};
   const auto is_crash = [&](const FaultPlan& fault) { return std::ranges::count(kCrashKinds, fault.kind) > 0; };
   const bool may_crash = is_generated || std::ranges::any_of(plan.faults, is_crash);
   const auto draw = [&](std::string_view feature, double share) {
@@ -200,6 +201,8 @@ void DrawFeatures(const Random& random, bool is_generated, RunPlan& plan) {
 PlacementShape DrawPlacement(const Random& random, const Scenario& scenario) {
   PlacementShape shape;
   if (!scenario.placement) return shape;
+  shape.replicas = scenario.replicas;
+  shape.zones = scenario.zones;
   if (scenario.other_replicas)
     shape.replicas = OneOf<uint32_t>(random.Split("replicas"), {1, 2, 3, 3, 3, 3, 3, 4, 5, 5});
   if (!scenario.random_knobs) return shape;
@@ -210,14 +213,25 @@ PlacementShape DrawPlacement(const Random& random, const Scenario& scenario) {
   return shape;
 }
 
+/// The default reserve is derived from the disk, with the sizes that it must cover. Without a size, none is kept.
+Machine MachineFor(const std::vector<FaultPlan>& faults) {
+  const bool runs_low = std::ranges::count(faults, FaultKind::kLowSpace, &FaultPlan::kind) > 0;
+  return {.disk = runs_low ? 4 * kSimulatedReserveBytes : 0};
+}
+
+/// Gives all stores the options of the scenario's cluster.toml, instead of whatever was drawn.
+void Configure(const Scenario& scenario, RunPlan& plan) {
+  ClusterConfig config = ParseClusterConfig(scenario.config_text, scenario.config_path).value();  // See SetConfig.
+  FitToMachine(MachineFor(plan.faults), config.stated_knobs, config.options);
+  plan.shape.options = config.options;
+  plan.shape.options_seed = 0;
+}
+
 }  // namespace
 
 StoreOptions ProductionOptions(const std::vector<FaultPlan>& faults) {
   StoreOptions options;
-  // The default reserve is derived from the disk, with the sizes that it must cover. Without it, none is kept.
-  if (std::ranges::count(faults, FaultKind::kLowSpace, &FaultPlan::kind) > 0) {
-    FitToMachine({.disk = 4 * kSimulatedReserveBytes}, {}, options);
-  }
+  if (const Machine machine = MachineFor(faults); machine.disk != 0) FitToMachine(machine, {}, options);
   return options;
 }
 
@@ -268,7 +282,11 @@ RunPlan DrawPlan(const Scenario& written, const sim::ChoiceOptions& choices) {
   }
   Random cold = random.Split(own).Split("cold");
   const bool draws_cold = scenario.random_knobs && cold.Chance(kColdShare);
-  if (scenario.cold || draws_cold) MakeCold(cold, plan);
+  if (!scenario.config_path.empty()) {
+    Configure(scenario, plan);
+  } else if (scenario.cold || draws_cold) {
+    MakeCold(cold, plan);
+  }
   // A canary must die of its faults, and a generated run draws its own lasting one.
   if (scenario.random_knobs && !scenario.lying_fsync && !written.generation)
     DrawLastingFaults(random.Split(own).Split("lasting faults"), plan.faults);

@@ -35,8 +35,29 @@ TEST_CASE("RunPlan: the seeds of everything draw every size, replica count, prot
   CHECK(retentions.size() > 2);
   CHECK(grpc.size() == 2);
   // These two change the members of a cluster without a placement driver; remove_store and readd_replica stand for
-  // them. The partial faults are in the pool of dense, which generator_test.cc checks.
-  CHECK(missing == std::set<std::string_view>{"drop_method", "drop_region", "readd_store", "replace_store"});
+  // them. The partial faults are in the pool of dense, which generator_test.cc checks. The scenario zones has
+  // zone_outage.
+  CHECK(missing == std::set<std::string_view>{"drop_method", "drop_region", "readd_store", "replace_store", "zone_outage"});
+}
+
+TEST_CASE("RunPlan: every seed has the replicas, the zones and the options of a deployment") {
+  Result<Scenario> scenario = ParseScenario(
+      "title = 'x'\n[cluster]\nstores = 5\nplacement = true\nreplicas = 5\nzones = ['a', 'b']\nconfig = 'c.toml'\n"
+      "[[workload]]\nname = 'bank'",
+      "s.toml");
+  REQUIRE_MESSAGE(scenario.ok(), scenario.status().ToString());
+  const std::string config = "cluster_id = 1\n[[store]]\nid = 1\naddress = 'a:1'\n[raft]\n";
+  CHECK(SetConfig(*scenario, config + "tick_ms = 0", "c.toml").message().starts_with("c.toml:6: raft.tick_ms: "));
+  REQUIRE(SetConfig(*scenario, config + "tick_ms = 77\n[limits]\nmemory_bytes = '1GiB'", "c.toml").ok());
+  for (uint64_t seed = 1; seed <= 100; ++seed) {
+    const ClusterShape shape = DrawPlan(*scenario, {.seed = seed}).shape;
+    CHECK(shape.replicas() == 5);
+    CHECK(shape.driver.zones == std::vector<std::string>{"a", "b"});
+    CHECK(shape.options_seed == 0);
+    CHECK(shape.options.region.tick == milliseconds(77));
+    CHECK(shape.options.region.raft.election_ticks == StoreOptions().region.raft.election_ticks);
+    CHECK(shape.options.engine.block_cache_bytes == uint64_t{256} << 20);
+  }
 }
 
 TEST_CASE("RunPlan: some seeds name short timeouts, failing calls and small sizes, unless buggify is off") {

@@ -7,14 +7,43 @@
 #include <fstream>
 #include <sstream>
 
+#include "api/labels.h"
 #include "faults/scenario/placement_shape.h"
 #include "runtime/base/quote.h"
+#include "server/store_config.h"
 #include "server/table_reader.h"
 
 namespace orrery::faults {
 namespace {
 
 constexpr double kHour = 3600;
+
+/// The keys that describe somebody's own cluster. Requires: the other keys of the table have been read.
+void ReadDeployment(TableReader& reader, Scenario& scenario) {
+  const auto complain = [&reader](std::string_view key, const std::string& what) {
+    if (reader.Has(key)) reader.Complain(reader.NodeOf(key), key, what);
+  };
+  scenario.replicas = reader.Number<uint32_t>("replicas", scenario.replicas, 1, 9);
+  for (const auto& [zone, node] : reader.Texts("zones")) {
+    if (!IsLabelText(zone)) reader.Complain(*node, "zones", std::string("a zone ") + kLabelRule);
+    scenario.zones.push_back(zone);
+  }
+  scenario.config_path = reader.Text("config", "");
+  for (const std::string_view key : {"replicas", "zones"}) {
+    if (!scenario.placement) complain(key, "has no effect without cluster.placement");
+  }
+  if (scenario.other_replicas) complain("replicas", "excludes cluster.other_replicas");
+  const uint32_t founders = scenario.other_sizes ? kOtherSizes.front() : scenario.stores_low;
+  if (scenario.replicas > founders) {
+    complain("replicas", fmt::format("is {}, but cluster.stores may be as low as {}", scenario.replicas, founders));
+  }
+  if (scenario.zones.empty()) complain("zones", "is empty");
+  if (const uint32_t stores = scenario.stores_high + scenario.spare_stores; scenario.zones.size() > stores) {
+    complain("zones", fmt::format("has {} entries, but there are at most {} stores", scenario.zones.size(), stores));
+  }
+  if (scenario.config_path.empty()) complain("config", "is empty");
+  if (scenario.cold) complain("config", "excludes cluster.cold, which would replace its cache sizes");
+}
 
 Status ReadCluster(TableReader& root, std::string_view file, Scenario& scenario) {
   const toml::table* table = root.Table("cluster");
@@ -44,7 +73,8 @@ Status ReadCluster(TableReader& root, std::string_view file, Scenario& scenario)
     reader.Complain(*table, "loses_majority", "needs cluster.placement");
   }
   scenario.lying_fsync = reader.Flag("lying_fsync", scenario.lying_fsync);
-  return reader.Finish();
+  ReadDeployment(reader, scenario);
+  return reader.FinishListingKeys();
 }
 
 Status ReadRun(TableReader& root, std::string_view file, Scenario& scenario) {
@@ -56,7 +86,7 @@ Status ReadRun(TableReader& root, std::string_view file, Scenario& scenario) {
   scenario.events_max = reader.Number<uint64_t>("events_max", scenario.events_max, 1000, uint64_t{1} << 40);
   scenario.safety_events = reader.Number<uint64_t>("safety_events", 0, 0, uint64_t{1} << 40);
   scenario.safety_only_share = reader.Number<uint32_t>("safety_only_percent", 0, 0, 100) / 100.0;
-  return reader.Finish();
+  return reader.FinishListingKeys();
 }
 
 Status ReadGeneration(TableReader& root, std::string_view file, Scenario& scenario) {
@@ -65,11 +95,12 @@ Status ReadGeneration(TableReader& root, std::string_view file, Scenario& scenar
   TableReader reader(*table, file, "generate.");
   Generation& generation = scenario.generation.emplace();
   generation.from = reader.Text("from", "");
+  for (const std::string_view key : {"workloads", "faults", "past"}) reader.Ignore(key);
   if (reader.Has("workloads")) generation.workloads = reader.NumberRange<uint32_t>("workloads", 1, 1, 10);
   if (reader.Has("faults")) generation.faults = reader.NumberRange<uint32_t>("faults", 0, 0, 20);
   if (reader.Has("past")) generation.past = reader.NumberRange<uint32_t>("past", 0, 0, 20);
   if (!scenario.placement) reader.Complain(*table, "from", "generated runs need cluster.placement");
-  return reader.Finish();
+  return reader.FinishListingKeys();
 }
 
 Status ReadWorkload(const toml::table& table, std::string_view file, Scenario& scenario) {
@@ -90,7 +121,7 @@ Status ReadWorkload(const toml::table& table, std::string_view file, Scenario& s
     reader.Complain(table, "name", "\"" + plan.name + "\" needs cluster.placement");
   }
   scenario.workloads.push_back(std::move(plan));
-  return reader.Finish();
+  return reader.FinishListingKeys();
 }
 
 constexpr std::pair<std::string_view, Moment> kMoments[] = {
@@ -152,6 +183,12 @@ void CheckEffect(TableReader& reader, const toml::table& table, const FaultPlan&
   if (plan.aim == Aim::kPlacement && !scenario.placement) {
     reader.Complain(table, "aim", "\"placement\" matches no store without cluster.placement");
   }
+  if (plan.kind == FaultKind::kZoneOutage && scenario.zones.empty()) {
+    reader.Complain(table, "kind", name + " has no effect without cluster.zones");
+  }
+  if (plan.kind != FaultKind::kSlowDisk && plan.kind != FaultKind::kSlowLink && reader.Has("factor")) {
+    reader.Complain(table, "factor", "has no effect on " + name + "; only slow_disk and slow_link have one");
+  }
   if (!limits.lasts && reader.Has("lasts_seconds")) {
     reader.Complain(table, "lasts_seconds", "has no effect on " + name + ", which has no length");
   }
@@ -173,6 +210,7 @@ Status ReadFault(const toml::table& table, std::string_view file, Scenario& scen
   plan.dimension = reader.Text("dimension", "");
   plan.start = reader.Seconds("start_seconds", plan.start, 0, 24 * kHour);
   plan.times = reader.Number<uint32_t>("times", plan.times, 1, 1'000'000);
+  plan.factor = reader.NumberRange<int64_t>("factor", 0, 2, 1000);
   ReadAim(reader, table, plan);
   const std::optional<FaultKind> known = FaultByName(kind);
   if (known) {
@@ -184,7 +222,7 @@ Status ReadFault(const toml::table& table, std::string_view file, Scenario& scen
     reader.Complain(table, "kind", "\"" + kind + "\" is not known; there are " + names);
   }
   scenario.faults.push_back(plan);
-  return reader.Finish();
+  return reader.FinishListingKeys();
 }
 
 Result<std::string> ReadText(const std::filesystem::path& path) {
@@ -215,11 +253,17 @@ Result<Scenario> ParseScenario(std::string_view text, std::string_view file) {
   for (const toml::table* fault : root.Tables("fault")) {
     ORRERY_RETURN_IF_ERROR(ReadFault(*fault, file, scenario));
   }
-  ORRERY_RETURN_IF_ERROR(root.Finish());
+  ORRERY_RETURN_IF_ERROR(root.FinishListingKeys());
   if (scenario.title.empty()) {
     return Status(StatusCode::kInvalidArgument, std::string(file) + ": title: is missing");
   }
   return scenario;
+}
+
+Status SetConfig(Scenario& scenario, std::string text, std::string_view file) {
+  ORRERY_RETURN_IF_ERROR(ParseClusterConfig(text, file).status());
+  scenario.config_text = std::move(text);
+  return Status::Ok();
 }
 
 Result<std::vector<std::string>> ListScenarios(const std::string& folder) {
@@ -256,6 +300,11 @@ Result<Scenario> LoadOneFile(const std::string& name_or_path, const std::string&
   ORRERY_ASSIGN_OR_RETURN(const std::string text, ReadText(path));
   ORRERY_ASSIGN_OR_RETURN(Scenario scenario, ParseScenario(text, path.string()));
   scenario.name = path.stem().string();
+  if (scenario.config_path.empty()) return scenario;
+  const std::filesystem::path config = path.parent_path() / scenario.config_path;
+  Result<std::string> settings = ReadText(config);
+  const Status set = settings.ok() ? SetConfig(scenario, *std::move(settings), config.string()) : settings.status();
+  ORRERY_RETURN_IF_ERROR(set.Wrap(path.string() + ": cluster.config"));
   return scenario;
 }
 

@@ -46,6 +46,8 @@ struct FaultPlan {
   /// Nothing of this plan begins earlier, counted from the beginning of the safety phase. 0 to 1 day.
   Duration start{};
   uint32_t times = 0;  ///< How often it is tried; 0: until the safety phase ends.
+  /// How many times slower a disk or link gets; drawn per fault. 2 to 1000, or both 0 for the kind's own range.
+  std::pair<int64_t, int64_t> factor{0, 0};
 };
 
 /// Makes a scenario a pool from which each seed draws a small, dense run (generator.h).
@@ -74,6 +76,12 @@ struct Scenario {
   std::string tikv_dimension;
   /// Some runs with `placement` have 1, 2, 4 or 5 replicas of each region instead of 3.
   bool other_replicas = false;
+  uint32_t replicas = 3;  ///< Of each region, with `placement`. 1 to 9.
+  /// The stores are dealt out to these in turn, the spares after the founders. Empty: none. Needs `placement`.
+  std::vector<std::string> zones;
+  /// A cluster.toml that gives the stores their options, relative to the scenario's file. Empty: they are drawn.
+  std::string config_path;
+  std::string config_text;                ///< Its content, which SetConfig has accepted.
   uint32_t spare_stores_low = 0;          ///< Spare stores are drawn per seed from this up to `spare_stores`.
   uint32_t spare_stores = 0;              ///< Started new, not yet members. 0 to kSparesMax.
   Duration safety = seconds(60);          ///< How long faults and workloads run. 0 to 1 day.
@@ -92,13 +100,15 @@ struct Scenario {
 };
 
 /// kInvalidArgument "file:line: key: what is wrong" for syntax, unknown keys and kinds, wrong types, values
-/// out of range.
+/// out of range. It reads no other file: a scenario with a `config_path` needs SetConfig before it runs.
 Result<Scenario> ParseScenario(std::string_view text, std::string_view file);
+/// Gives `scenario` the content of its cluster.toml. Errors as of ParseClusterConfig.
+Status SetConfig(Scenario& scenario, std::string text, std::string_view file);
 
 /// The file of a scenario: NAME.toml in `folder`; what ends in .toml is a path already.
 std::string ScenarioPath(const std::string& name_or_path, const std::string& folder);
 /// A scenario by name or by path, see ScenarioPath. kNotFound lists the names there are. Adds the pool
-/// that Generation::from names.
+/// that Generation::from names, and the configuration.
 Result<Scenario> LoadScenario(const std::string& name_or_path, const std::string& folder);
 /// What a line to paste says about where scenarios are found by name: " --scenarios-dir FOLDER"; nothing if that is the
 /// same place as `usual`, or if `scenario` is a path.

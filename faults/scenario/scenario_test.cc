@@ -2,6 +2,9 @@
 
 #include <doctest/doctest.h>
 
+#include <fstream>
+#include <map>
+
 namespace orrery::faults {
 namespace {
 
@@ -42,7 +45,7 @@ lasts_seconds = 2
 }
 
 TEST_CASE("Scenario: errors name file, line and key") {
-  CHECK(ErrorOf("title = \"x\"\nsped = 1") == "s.toml:2: sped: unknown key");
+  CHECK(ErrorOf("title = \"x\"\nsped = 1") == "s.toml:2: sped: unknown key; there are cluster, fault, generate, run, title, workload");
   CHECK(ErrorOf("title = 3") == "s.toml:1: title: is an integer, must be a string");
   CHECK(ErrorOf("title = \"x\"\n[cluster]\nstores = 10") == "s.toml:3: cluster.stores: is 10; it must be 1 to 9");
   CHECK(ErrorOf("title = \"x\"\n[cluster]\nstores = [5, 3]") ==
@@ -106,6 +109,67 @@ TEST_CASE("Scenario: workloads that ask the placement driver need one") {
   const std::string workload = "[[workload]]\nname = \"timestamps\"\n";
   CHECK(ErrorOf("title = \"x\"\n" + workload) == "s.toml:2: workload.name: \"timestamps\" needs cluster.placement");
   CHECK(ErrorOf("title = \"x\"\n[cluster]\nplacement = true\n" + workload).empty());
+}
+
+TEST_CASE("Scenario: a deployment that cannot be simulated as written is refused") {
+  const auto error = [](const std::string& rest) { return ErrorOf("title = 'x'\n[cluster]\n" + rest); };
+  CHECK(error("replicas = 3") == "s.toml:3: cluster.replicas: has no effect without cluster.placement");
+  CHECK(error("zones = ['a']") == "s.toml:3: cluster.zones: has no effect without cluster.placement");
+  CHECK(error("config = ''") == "s.toml:3: cluster.config: is empty");
+  CHECK(error("config = 'c'\ncold = true").starts_with("s.toml:3: cluster.config: excludes cluster.cold"));
+  const auto placed = [&](const std::string& rest) { return error("placement = true\n" + rest); };
+  CHECK(placed("replicas = 5\nstores = [3, 5]") == "s.toml:4: cluster.replicas: is 5, but cluster.stores may be as low as 3");
+  CHECK(placed("replicas = 3\nother_replicas = true").ends_with("excludes cluster.other_replicas"));
+  CHECK(placed("zones = []").ends_with("zones: is empty"));
+  CHECK(placed("zones = ['a b']").starts_with("s.toml:4: cluster.zones: a zone must be "));
+  CHECK(placed("zones = ['a', 'b', 'c', 'd']").ends_with("has 4 entries, but there are at most 3 stores"));
+  CHECK(placed("[[fault]]\nkind = 'zone_outage'").ends_with("has no effect without cluster.zones"));
+  CHECK(placed("[[fault]]\nkind = 'kill'\nfactor = 3").ends_with("only slow_disk and slow_link have one"));
+  CHECK(placed("zones = ['a', 'b']\n[[fault]]\nkind = 'zone_outage'\n[[fault]]\nkind = 'slow_link'\nfactor = [2, 9]").empty());
+}
+
+/// The rows of the reference by table and key: what the second column says of the values.
+std::map<std::string, std::map<std::string, std::string>> DocumentedKeys() {
+  std::map<std::string, std::map<std::string, std::string>> tables;
+  std::ifstream page("docs/reference/scenarios.md");
+  std::string table;
+  for (std::string line; std::getline(page, line);) {
+    if (line.starts_with("## ")) table = line.starts_with("## `") ? line.substr(4, line.size() - 5) : "";
+    if (!line.starts_with("| `")) continue;
+    const size_t end = line.find("` | ");
+    tables[table][line.substr(3, end - 3)] = line.substr(end + 4, line.find(" | ", end + 4) - end - 4);
+  }
+  return tables;
+}
+
+TEST_CASE("Scenario: the reference has exactly the keys that the program lists, with their ranges") {
+  const std::map<std::string, std::string> beginnings = {{"", ""},
+                                                         {"[cluster]", "[cluster]\n"},
+                                                         {"[run]", "[run]\n"},
+                                                         {"[generate]", "[cluster]\nplacement = true\n[generate]\n"},
+                                                         {"[[workload]]", "[[workload]]\nname = 'set'\n"},
+                                                         {"[[fault]]", "[[fault]]\nkind = 'slow_disk'\n"}};
+  const auto documented = DocumentedKeys();
+  REQUIRE(documented.size() == beginnings.size());
+  int ranges = 0;
+  for (const auto& table : documented) {
+    CAPTURE(table.first);
+    const std::string& beginning = beginnings.at(table.first);
+    std::string keys;
+    for (const auto& row : table.second) {
+      CAPTURE(row.first);
+      keys += (keys.empty() ? "" : ", ") + row.first;
+      std::string range = ErrorOf(beginning + row.first + " = -1");
+      if (const size_t both = range.find(" and "); both != std::string::npos) range.replace(both, 5, " to ");
+      const size_t to = range.rfind(" to ");
+      if (to == std::string::npos || range.find(": is -1") == std::string::npos) continue;
+      ++ranges;
+      CHECK(row.second.substr(0, row.second.find(',')) == range.substr(range.rfind(' ', to - 1) + 1));
+    }
+    const std::string error = ErrorOf(beginning + "absent = 1");
+    CHECK(error.substr(error.find("absent: ")) == "absent: unknown key; there are " + keys);
+  }
+  CHECK(ranges >= 20);
 }
 
 TEST_CASE("Scenario: an unknown name lists the known ones, an unreadable folder is named") {

@@ -44,7 +44,11 @@ bool DecodeSetup(Decoder& in, ServeSetup& setup) {
   setup.wall_epoch.nanos = static_cast<int64_t>(epoch);
   while (in.ok() && !in.AtEnd()) {
     const uint64_t port = in.Varint();
-    if (port == 0 || port > UINT16_MAX) return false;
+    if (port > UINT16_MAX) return false;
+    if (port == 0) {  // No port: the configuration follows.
+      setup.config_text = in.LengthPrefixed();
+      break;
+    }
     setup.ports.push_back(static_cast<uint16_t>(port));
   }
   return epoch <= kWallEpochMax;
@@ -115,6 +119,7 @@ Bytes EncodeSetup(const ServeSetup& setup) {
   out.LengthPrefixed(setup.scenario_name).LengthPrefixed(setup.scenario_text);
   out.Varint(setup.seed).Varint(static_cast<uint64_t>(setup.wall_epoch.nanos));
   for (const uint16_t port : setup.ports) out.Varint(port);
+  if (!setup.config_text.empty()) out.Varint(0).LengthPrefixed(setup.config_text);
   return Bytes(kRecordingFirstLine) + Framed(FrameKind::kSetup, fields);
 }
 

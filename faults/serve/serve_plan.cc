@@ -62,6 +62,7 @@ Result<ServePlan> DrawServePlan(const ServeSetup& setup, const std::string& file
     return Status(StatusCode::kInvalidArgument,
                   file + ": serve needs a scenario with cluster.placement and without cluster.loses_majority");
   }
+  if (!scenario.config_path.empty()) ORRERY_RETURN_IF_ERROR(SetConfig(scenario, setup.config_text, scenario.config_path));
   scenario.name = setup.scenario_name;
   scenario.workloads.clear();  // The program owns all keys.
   scenario.tikv_clients = false;
@@ -76,7 +77,9 @@ Result<ServePlan> DrawServePlan(const ServeSetup& setup, const std::string& file
   ClusterShape& shape = plan.run.shape;
   shape.finalized = true;
   if (!scenario.random_knobs) shape.driver.versions_kept = PlacementConfig().versions_kept;
-  if (!scenario.random_knobs && !scenario.cold) shape.options = ProductionOptions(plan.run.faults);
+  if (!scenario.random_knobs && !scenario.cold && scenario.config_path.empty()) {
+    shape.options = ProductionOptions(plan.run.faults);
+  }
   for (const ServedProtocol& protocol : kServedProtocols) {
     const uint32_t stores = shape.stores + (protocol.founders_only ? 0 : shape.spares);
     for (uint64_t id = 1; id <= stores; ++id)

@@ -6,6 +6,7 @@
 #include "faults/serve/pacer.h"
 #include "faults/serve/recording_file.h"
 #include "faults/serve/resp_transcript.h"
+#include "faults/serve/serve_plan.h"
 #include "server/redis/session/all_commands.h"
 
 namespace orrery::faults {
@@ -46,6 +47,16 @@ TEST_CASE("Recording: what is written is read back") {
   CHECK(parsed->setup == sample.setup);
   CHECK(parsed->ticks == sample.ticks);
   CHECK(parsed->ending == sample.ending);
+}
+
+TEST_CASE("Recording: it holds the configuration that its scenario names") {
+  ServeRecording sample = Sample();
+  sample.setup.scenario_text = "title = 'x'\n[cluster]\nplacement = true\nrandom_knobs = false\nconfig = 'gone.toml'";
+  sample.setup.config_text = "cluster_id = 1\n[[store]]\nid = 1\naddress = 'a:1'\n[raft]\ntick_ms = 77";
+  const Result<ServeRecording> parsed = ParseServeRecording(ContentOf(sample), "file");
+  REQUIRE(parsed.ok());
+  CHECK(parsed->setup == sample.setup);
+  CHECK(DrawServePlan(parsed->setup, "file")->run.shape.options.region.tick == milliseconds(77));
 }
 
 TEST_CASE("Recording: every cut and every changed byte is named as such") {

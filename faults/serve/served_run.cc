@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 
+#include "faults/run/count_text.h"
 #include "faults/serve/gateway.h"
 #include "faults/serve/traffic_trace.h"
 #include "runtime/process.h"
@@ -92,9 +93,9 @@ std::string ServedReportText(const SimulationReport& report) {
   for (const auto& [kind, count] : report.plans) faults += count;
   std::string text = fmt::format(
       "{} seed {}: cluster {}\n"
-      "  {:.1f} virtual s, stores {}, faults {}, restarts {}, elections {}, fingerprint {}\n",
+      "  {:.1f} virtual s, {}, {}, {}, {}, fingerprint {}\n",
       report.scenario, report.seed, report.exit_code == sim::ExitCode::kOk ? "ok" : "FAILED: " + report.outcome,
-      report.virtual_seconds, report.stores, faults, report.restarts, report.elections, report.fingerprint.ToString());
+      report.virtual_seconds, CountText(report.stores, "store"), CountText(faults, "fault"), CountText(report.restarts, "restart"), CountText(report.elections, "election"), report.fingerprint.ToString());
   return report.words.empty() ? text : text + report.words + "\n";
 }
 

@@ -12,14 +12,17 @@
 #include <sstream>
 
 #include "faults/capsule/files.h"
+#include "faults/module/module.h"
 #include "faults/process/interrupt.h"
 #include "faults/process/worker_pool.h"
+#include "faults/run/count_text.h"
 #include "faults/shrink/answers.h"
 #include "faults/shrink/capsule_edit.h"
 #include "faults/shrink/capsule_shrinker.h"
 #include "faults/shrink/patience.h"
 #include "faults/shrink/shrink_summary.h"
 #include "faults/shrink/story.h"
+#include "runtime/base/quote.h"
 #include "runtime/base/random.h"
 
 namespace orrery::faults {
@@ -38,9 +41,9 @@ std::string ReadWhole(const fs::path& path) {
   return text.str();
 }
 
-/// What a program is: its bytes. Results of one build say nothing about another.
+/// What a program is: its bytes, and those of its modules. Results of one build say nothing about another.
 std::string ProgramHash(const std::string& program) {
-  return program.empty() ? "-" : fmt::format("{:016x}", Hash64(ReadWhole(program)));
+  return program.empty() ? "-" : fmt::format("{:016x}", Hash64(ReadWhole(program) + LoadedModulesHash()));
 }
 
 ExitCode CodeOf(const Status& status) {
@@ -250,11 +253,12 @@ Status ShrinkJob::Finish(const std::string& summary) {
   const std::string_view stopped =
       ReachesTarget(kept) ? "; the target is reached" : "; out of time: run again to continue";
   const double cpu_seconds = ChildrenCpuSeconds() + static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
-  fmt::print("{}\n{}\n{} faults (of {}), {} operations (of {}), {} bytes, {} runs in {:.0f} s, {:.0f} CPU s{}\n",
-             kept.story, summary, kept.faults.size(), faults_before_, kept.operation_count(), operations_before_,
+  fmt::print("{}\n{}\n{} (of {}), {} (of {}), {} bytes, {} runs in {:.0f} s, {:.0f} CPU s{}\n",
+             kept.story, summary, CountText(kept.faults.size(), "fault"), faults_before_, CountText(kept.operation_count(), "operation"), operations_before_,
              fs::file_size(options_.out, ignored), tried_, MonotonicSeconds() - began_, cpu_seconds,
              whole_ ? "" : stopped);
-  fmt::print("repro: {} replay {}\n", program_name_, options_.out);
+  fmt::print("repro: {} {}replay {}{}\n", program_name_, LoadOption(), QuoteForShell(options_.out),
+             program_name_ == "orrery-sim" ? "  # " + ToString(ThisBuild()) : "");
   return Status::Ok();
 }
 

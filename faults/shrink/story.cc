@@ -7,6 +7,7 @@
 
 #include "faults/explain/timeline.h"
 #include "faults/explain/witness.h"
+#include "faults/run/count_text.h"
 #include "faults/shrink/capsule_edit.h"
 #include "faults/shrink/story_focus.h"
 #include "faults/shrink/story_names.h"
@@ -104,10 +105,15 @@ class Teller {
     const bool leads_there = index <= timeline_.anomaly.value_or(timeline_.violation.value_or(0));
     const bool of_key = leads_there && timeline_.subject.HasKeyOf(event);
     if (event.kind == "client") return Tell(event, OfOperation(event, of_key), event.actor + ": " + event.text);
+    if (event.kind == "note") return Tell(event, OfOperation(event, of_key), event.actor + " notes: " + event.text);
     if (!event.actor.starts_with("node")) return;
     if (of_key && IsRowChange(event)) return Tell(event, Weight::kOfKey, event.kind + " " + event.text);
     if (event.kind == "crash") {
       return Tell(event, OfStore(event, Weight::kLife), who + (event.text == "power_loss" ? " loses power" : " dies"));
+    }
+    if (event.kind == "lost") return TellWhole(event, OfStore(event, Weight::kComplaint), event.text);
+    if (event.kind == "disk_error") {
+      return Tell(event, OfStore(event, Weight::kComplaint), "the disk of " + who + " fails: " + event.text);
     }
     if (event.kind == "exit")
       return Tell(event, OfStore(event, Weight::kComplaint), who + " exits by itself: " + event.text);
@@ -199,23 +205,24 @@ size_t Thin(std::vector<Line>& lines, size_t room) {
 
 std::string StreamsText(const Capsule& capsule) {
   const std::vector<sim::ChoiceStream> seeded = StreamsNotCalm(capsule);
-  if (seeded.empty()) return "all else calm";
-  std::string text = "seeded:";
-  for (const sim::ChoiceStream stream : seeded) text += " " + std::string(sim::ChoiceStreamName(stream));
-  return text;
+  if (seeded.empty()) return "it needs no random timing";
+  std::vector<std::string_view> names;
+  for (const sim::ChoiceStream stream : seeded) names.push_back(sim::ChoiceStreamName(stream));
+  return fmt::format("still random: {}", fmt::join(names, ", "));
 }
 
 }  // namespace
 
 std::string TellStory(const Capsule& capsule, const StorySources& sources) {
   std::vector<std::string> told;
-  const std::string size = fmt::format(": {} faults, {} operations", capsule.faults.size(), capsule.operation_count());
+  const std::string size = fmt::format(": {}, {}", CountText(capsule.faults.size(), "fault"), CountText(capsule.operation_count(), "operation"));
   told.push_back(sources.signature + size);  // Never shortened: it is what known failures are matched by.
-  told.push_back(Shortened(fmt::format("{} stores, {} spares, {} clients; {}", capsule.cluster.stores,
-                                       capsule.cluster.spares, capsule.client_count(), StreamsText(capsule))));
+  const std::string spares = capsule.cluster.spares == 0 ? "" : ", " + CountText(capsule.cluster.spares, "spare store");
+  told.push_back(Shortened(fmt::format("{}{}, {}; {}", CountText(capsule.cluster.stores, "store"), spares,
+                                       CountText(capsule.client_count(), "client"), StreamsText(capsule))));
   const std::vector<std::string> changed = ChangedKnobs(capsule);
   if (!changed.empty()) {
-    std::string knobs = "unusual knobs:";
+    std::string knobs = "unusual store options:";
     for (const std::string& name : changed) knobs += fmt::format(" {}={}", name, capsule.cluster.knobs.at(name));
     told.push_back(Shortened(knobs));
   }
@@ -223,6 +230,7 @@ std::string TellStory(const Capsule& capsule, const StorySources& sources) {
     told.push_back(Shortened(fmt::format("buggify sites: {}", fmt::join(sites, " "))));
   }
   if (capsule.cluster.options_seed != 0) told.emplace_back("each store draws its own options at each start");
+  if (capsule.cluster.lying_fsync) told.emplace_back("the disks ignore fsync");
   if (capsule.cluster.encrypted) told.emplace_back("stores encrypt their disks");
   if (capsule.cluster.slice_units != 0) {
     told.push_back(fmt::format("fibers yield after {} units of work", capsule.cluster.slice_units));
@@ -243,7 +251,7 @@ std::string TellStory(const Capsule& capsule, const StorySources& sources) {
   const size_t room = kStoryLinesMax - told.size() - witness.size() - 2;
   const size_t gone = Thin(lines, room);
   for (const Line& line : lines) told.push_back(line.text);
-  if (gone > 0) told.push_back(fmt::format("  ({} less relevant lines are omitted)", gone));
+  if (gone > 0) told.push_back(fmt::format("  ({} omitted)", CountText(gone, "less relevant line")));
   told.emplace_back(witness.empty() ? "The checker gave no explanation." : "Why that is wrong:");
   for (const std::string& line : witness) told.push_back(Shortened("  " + line));
   std::string text;

@@ -55,7 +55,7 @@ TEST_CASE("Story: faults, leaders and operations with their answers in order, th
                                                 .words = "register: key 3 lost 7\n"});
   CHECK(story ==
         "safety/nonlinearizable: 2 faults, 12 operations\n"
-        "5 stores, 1 spares, 9 clients; seeded: schedule network offload clock buggify\n"
+        "5 stores, 1 spare store, 9 clients; still random: schedule, network, offload, clock, buggify\n"
         "What happened:\n"
         "      1.806 s  store2 becomes leader of region 1, term 2\n"
         "      2.000 s  register0/client1: put key 3 #1: ok, key 3 := 7\n"
@@ -66,6 +66,21 @@ TEST_CASE("Story: faults, leaders and operations with their answers in order, th
         "      4.000 s  register0/client1: get key 3 #3: ok, key 3 is nothing\n"
         "Why that is wrong:\n"
         "  register: key 3 lost 7\n");
+}
+
+TEST_CASE("Story: it says which store lost what it had synced, and which call of a disk failed") {
+  const std::string story = TellStory(
+      BusyCapsule(1, 6), {.trace = "1.0 1 node2/disk disk write a.jnl at 0 +9 OK\n"
+                                   "1.0 2 node2/disk disk sync a.jnl at 9 +0 IO_ERROR\n"
+                                   "2.0 - node2/disk lost lost 9 bytes of a.jnl that it had synced\n"
+                                   "3.0 - invariant violation x\n",
+                          .histories = {},
+                          .signature = "x",
+                          .words = "y"});
+  CHECK(story.starts_with("x: 1 fault, 12 operations\n"));
+  CHECK(Tells(story, "the disk of store2 fails: sync a.jnl"));
+  CHECK(Tells(story, "store 2 lost 9 bytes of a.jnl that it had synced\n"));
+  CHECK(!Tells(story, "write a.jnl"));
 }
 
 TEST_CASE("Story: stores that end with the run are no part of it") {
@@ -204,7 +219,7 @@ TEST_CASE("Story: never longer than its limit; faults stay as long as anything")
       TellStory(BusyCapsule(2, 6), {.trace = trace, .histories = {}, .signature = "x", .words = words});
   CHECK(Lines(story) == kStoryLinesMax);
   CHECK(story.find("kill#1") != std::string::npos);
-  CHECK(story.find("lines are omitted") != std::string::npos);
+  CHECK(story.find("less relevant lines omitted") != std::string::npos);
 }
 
 TEST_CASE("Story: an abort without words is told by its place") {

@@ -21,7 +21,7 @@ const CATEGORIES = [
   {name: "rollbacks", color: "cat-3", kinds: ["rollback"]},
   {name: "GC", color: "cat-4", kinds: ["collect", "safe_point"]},
   {name: "regions", color: "cat-6", kinds: ["leader", "region", "split", "merge", "snapshot", "fence"]},
-  {name: "faults", color: "warn", kinds: ["fault", "crash", "exit", "boot"]},
+  {name: "faults", color: "warn", kinds: ["fault", "crash", "exit", "boot", "lost", "dropped", "disk_error", "disk"]},
   {name: "checks", color: "bad", kinds: ["anomaly", "violation", "verdict"]},
 ];
 /** So many of the first categories are drawn small. */

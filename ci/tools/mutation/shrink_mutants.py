@@ -26,7 +26,7 @@ from mutation import mutants
 from replay import regressions
 from common import CPUS, ROOT, Failure, build, capture, fresh_folder, run_main, say, section, table, write_result
 
-SUMMARY = re.compile(r"^(\d+) faults \(of (\d+)\), (\d+) operations \(of (\d+)\), (\d+) bytes, (\d+) runs in (\d+) s, "
+SUMMARY = re.compile(r"^(\d+) faults? \(of (\d+)\), (\d+) operations? \(of (\d+)\), (\d+) bytes, (\d+) runs in (\d+) s, "
                      r"(\d+) CPU s(; out of time)?", re.MULTILINE)
 # Five transaction and five region mutants. Of these, GOAL_MET_MIN must shrink to GOAL_FAULTS and GOAL_OPERATIONS in time.
 GOAL_MUTANTS = ("79-repeat-forgets-commit", "80-reads-not-noted", "84-lost-lock-forgiven", "90-blind-retry", "106-rollback-over-commit",

@@ -1,0 +1,171 @@
+"""Workloads in modules, from the installed package, as a user builds and runs them: module_test.py CMAKE BUILD COMPILER"""
+
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+CMAKE, BUILD, COMPILER = sys.argv[1:4]
+EXAMPLE = pathlib.Path(__file__).resolve().parents[2] / "examples" / "simulation"
+LAB = pathlib.Path()
+
+TRIALS = r"""
+#include <orrery/simulation.h>
+#include <stdexcept>
+using orrery::Status;
+using orrery::StatusCode;
+using namespace std::chrono_literals;
+struct Idle : orrery::simulation::Workload {
+  Status Run(Step&) override { return {}; }
+  Status Check(Step&) override { return {}; }
+};
+struct Surface : Idle {
+  int set_ups = 0;
+  Status SetUp(Step& step) override {
+    return ++set_ups < 3 ? Status(StatusCode::kBusy, "later") : step.client().Put("ready", "yes");
+  }
+  Status Run(Step& step) override {
+    const auto ready = step.client().Get("ready");
+    if (ready.ok() && *ready != "yes") step.Fail("no-set-up", "");
+    const auto before = step.Now();
+    step.Sleep(20s);  // Longer than the availability checks let an operation take.
+    if (step.Now() - before < 19s || step.Random(7) >= 7 || step.id() < 1024) step.Fail("wrong-step", "");
+    return Status(StatusCode::kUnknownOutcome, "for no reason");
+  }
+  Status Check(Step& step) override {
+    if (orrery::ClusterClient::Open({}).status().message().find("Step::client") == std::string::npos) step.Fail("opened", "");
+    return step.client().Begin().status();
+  }
+};
+struct Clock : Idle {
+  Status Run(Step& step) override { step.Note(std::to_string(std::chrono::steady_clock::now().time_since_epoch().count())); return {}; }
+};
+struct Thrower : Idle {
+  Status Run(Step&) override { throw std::runtime_error("no such\nseat"); }
+};
+struct Keeper : Idle {
+  std::optional<orrery::ClusterClient> kept;
+  Status SetUp(Step& step) override { kept = step.client(); return {}; }
+  Status Run(Step&) override { return kept->Put("a", "b"); }
+};
+struct Early : Idle {
+  Status Run(Step& step) override {
+    if (step.id() % 1024 == 0) { step.Sleep(1ms); step.Fail("../a b", "<b>"); }
+    return step.client().Atomically([&](auto& txn) { step.Sleep(1s); return txn.Put("a", "b"); });
+  }
+};
+struct Unready : Idle {
+  Status SetUp(Step&) override { return Status(StatusCode::kNotFound, "never"); }
+};
+ORRERY_SIMULATION_WORKLOAD("surface", Surface);
+ORRERY_SIMULATION_WORKLOAD("clock", Clock);
+ORRERY_SIMULATION_WORKLOAD("thrower", Thrower);
+ORRERY_SIMULATION_WORKLOAD("keeper", Keeper);
+ORRERY_SIMULATION_WORKLOAD("early", Early);
+ORRERY_SIMULATION_WORKLOAD("unready", Unready);
+"""
+# What the header's macro comes to in any version.
+OTHER = """extern "C" bool orrery_simulation_register(unsigned, const char*, void*);
+bool registered = orrery_simulation_register(%d, "%s", nullptr);
+"""
+
+
+def run(*words, code=0):
+    done = subprocess.run([str(word) for word in words], cwd=LAB, capture_output=True, text=True, check=False)
+    assert code is None or done.returncode == code, f"{words}: {done.returncode}\n{done.stdout}{done.stderr}"
+    return done.stdout + done.stderr
+
+
+def simulate(module, *words, code=0):
+    return run(LAB / "prefix/bin/orrery-sim", *(["--load", module] if module else []), *words, code=code)
+
+
+def compiled(name, source):
+    (LAB / f"{name}.cc").write_text(source)
+    run(COMPILER, "-std=c++20", "-shared", "-fPIC", "-Iprefix/include", f"{name}.cc", "-o", f"{name}.so")
+    return f"{name}.so"
+
+
+def setUpModule():
+    global LAB
+    LAB = pathlib.Path(tempfile.mkdtemp(prefix="orrery_module_"))
+    unittest.addModuleCleanup(shutil.rmtree, LAB)
+    run(CMAKE, "--install", BUILD, "--prefix", LAB / "prefix")
+    run(CMAKE, "-S", EXAMPLE, "-B", "build", f"-DCMAKE_PREFIX_PATH={LAB / 'prefix'}", f"-DCMAKE_CXX_COMPILER={COMPILER}")
+    run(CMAKE, "--build", "build")
+
+
+class Example(unittest.TestCase):
+    BUGGY, FIXED = "build/libtickets.so", "build/libtickets_fixed.so"
+    SCENARIOS = ("--scenarios-dir", EXAMPLE / "scenarios")
+
+    def test_the_bug_is_found_shrunk_replayed_and_explained(self):
+        for seed in range(1, 21):
+            words = ("run", *self.SCENARIOS, "--scenario", "tickets", "--seed", seed, "--json", "--capsule", "found.toml")
+            if (signature := json.loads(simulate(self.BUGGY, *words, code=None))["signature"]) != "ok":
+                break
+        self.assertEqual(signature, "safety/oversold")
+        story = simulate(self.BUGGY, "shrink", "found.toml", "--out", "small.toml", "--jobs", 1,
+                         "--target-faults", 0, "--target-operations", 2)
+        self.assertIn("safety/oversold: 0 faults, 2 operations", story)
+        self.assertEqual(len(set(re.findall(r"asks for seat (\d+)", story))), 1, story)
+        replayed = simulate(self.BUGGY, "replay", "small.toml", code=10)
+        self.assertIn(f"repro: orrery-sim --load {(LAB / self.BUGGY).resolve()} replay small.toml  # commit ", replayed)
+        self.assertNotIn("another fingerprint", replayed)
+        self.assertEqual(len(re.findall(r'commit +key "ticket/', simulate(self.BUGGY, "explain", "small.toml"))), 2)
+        self.assertIn("name it with --load", simulate(None, "replay", "small.toml", code=1))
+        self.assertRegex(simulate(self.FIXED, "replay", "small.toml", code=16), r"recorded by: .*modules.*\nreplayed by: .*modules")
+
+    def test_the_fix_passes_twice_with_the_same_events(self):
+        words = ("check-determinism", *self.SCENARIOS, "--scenario", "tickets", "--seeds", "1..3", "--jobs", 1)
+        simulate(self.FIXED, *words)
+        simulate(self.FIXED, "campaign", *self.SCENARIOS, "--seeds", 3, "--canary-seeds", 0, "--jobs", 1, "--out", "night")
+        results = [json.loads(line) for line in (LAB / "night/results.jsonl").read_text().splitlines()]
+        self.assertEqual([result["outcome"] for result in results], ["ok"] * 3)
+        self.assertTrue(all(result["acknowledged"] > 0 for result in results), results)
+
+
+class Interface(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.module = compiled("trials", TRIALS)
+
+    def trial(self, name, code):
+        (LAB / "trial.toml").write_text(f"""title = "t"
+            cluster = {{ placement = true, random_knobs = false }}
+            run = {{ safety_seconds = 0.1, safety_only_percent = 100, liveness_limit_seconds = 5 }}
+            workload = [{{ name = "{name}", clients = 2 }}]""")
+        return simulate(self.module, "run", "--scenario", "trial.toml", code=code)
+
+    def test_steps_follow_the_set_up_and_may_be_slow_or_give_up(self):
+        self.assertIn("2 with an unknown outcome", self.trial("surface", 0))
+
+    def test_a_failure_ends_the_run_while_other_steps_wait(self):
+        self.assertRegex(self.trial("early", 10), r"(?s)seed 1: ---a-b\n.*early: <b> \(says early0/client0 #1\)")
+
+    def test_mistakes_of_a_module_are_named(self):
+        self.assertIn("node code called clock_gettime", self.trial("clock", 12))
+        self.assertRegex(self.trial("thrower", 10), r"(?s)seed 1: exception\n.*no such\\x0aseat")
+        self.assertIn("beyond its step", self.trial("keeper", 12))
+        self.assertIn("SetUp of unready: never", self.trial("unready", 11))
+
+    def test_what_cannot_be_loaded_is_refused_with_the_cause(self):
+        (LAB / "text.so").write_text("text")
+        for module, cause in [(compiled("later", OTHER % (2, "mine")), "built for version 2 of orrery/simulation.h, and this program has version 1"),
+                              (compiled("taken", OTHER % (1, "bank")), 'there already is a workload "bank"'),
+                              (compiled("named", OTHER % (1, "My name")), "must have 1 to 32 lower-case letters"),
+                              (compiled("empty", ""), "it has no ORRERY_SIMULATION_WORKLOAD"),
+                              (compiled("needy", "extern int absent; int* needed = &absent;"), "undefined symbol: absent"),
+                              ("text.so", "A module is a shared library"), ("absent.so", "No such file"), ("build", "not a file")]:
+            said = simulate(module, "list", code=1)
+            self.assertIn(f"cannot load {module}: ", said)
+            self.assertIn(cause, said)
+        self.assertRegex(simulate(self.module, "--load", self.module, "list"), r"surface +From the module trials.so")
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1] + sys.argv[4:])

@@ -1,0 +1,62 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "faults/module/simulation.h"
+#include "runtime/base/ids.h"
+#include "workloads/workload.h"
+
+namespace orrery::faults {
+
+/// A user's workload as one of the simulator's. Each operation is one call of its Run, with a seed of its own.
+class ModuleWorkload final : public Workload {
+ public:
+  /// What it needs to know of the run.
+  struct Setting {
+    std::string name;  ///< In traces and witnesses: "tickets0".
+    ClusterId cluster;
+    /// Adds a line to the run's trace, if there is one.
+    std::function<void(std::string_view actor, std::string_view kind, std::string_view text)> trace;
+  };
+
+  /// `make` is first called by SetUp, so that checking a scenario runs none of the user's code.
+  ModuleWorkload(std::string name, simulation::Workload* (*make)(), const WorkloadOptions& options)
+      : name_(std::move(name)), make_(make), timeout_(options.operation_timeout) {}
+
+  /// Call it before SetUp.
+  void JoinRun(Setting setting) { setting_ = std::move(setting); }
+  /// Call it before Run. Repeats the user's SetUp until it succeeds, or fails after `deadline`. Suspends.
+  Status SetUp(WorkloadClient& client, Deadline deadline);
+  /// Whether the user's code has reported a violation.
+  bool has_failed() const { return verdict_.verdict == LawReport::Verdict::kBroken; }
+
+  std::string_view name() const override { return name_; }
+  std::string_view law() const override { return "The module reports no violation."; }
+  bool needs_placement() const override { return true; }
+  bool needs_simulator() const override { return true; }
+  Operation Draw(uint32_t client, Random random) const override;
+  void Run(WorkloadClient& client, const Operation& operation) override;
+  Status Finish(WorkloadClient& client, Deadline deadline) override;
+
+ private:
+  class Call;
+  using Method = Status (simulation::Workload::*)(simulation::Step&);
+
+  LawReport JudgeOperations() override { return verdict_; }
+  Status Invoke(Method method, Call& call);
+  Status Insist(Method method, std::string_view actor, WorkloadClient& client, Deadline deadline);
+
+  const std::string name_;
+  simulation::Workload* (*const make_)();
+  const Duration timeout_;
+  Setting setting_;
+  std::unique_ptr<simulation::Workload> user_;
+  LawReport verdict_;
+};
+
+}  // namespace orrery::faults
