@@ -1,0 +1,40 @@
+{{/* The domain under which each store's pod has its name. */}}
+{{- define "orrery.domain" -}}
+{{ .Release.Name }}-stores.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{/* The names of the first pods, with commas between them. Takes (list $ COUNT). */}}
+{{- define "orrery.pods" -}}
+{{- $root := first . }}
+{{- range $number := until (int (last .)) }}
+{{- if $number }},{{ end }}{{ $root.Release.Name }}-{{ $number }}.{{ include "orrery.domain" $root }}
+{{- end }}
+{{- end }}
+
+{{/* The labels that select the pods of one component. Takes (list $ COMPONENT). */}}
+{{- define "orrery.selector" -}}
+app.kubernetes.io/name: orrery
+app.kubernetes.io/instance: {{ (first .).Release.Name | quote }}
+app.kubernetes.io/component: {{ last . }}
+{{- end }}
+
+{{/* An object's metadata, ending with its labels. Takes (list $ SUFFIX_OF_THE_NAME COMPONENT). */}}
+{{- define "orrery.metadata" -}}
+{{- $root := first . -}}
+name: {{ print $root.Release.Name (index . 1) | quote }}
+namespace: {{ $root.Release.Namespace | quote }}
+labels:
+  {{- include "orrery.selector" (list $root (last .)) | nindent 2 }}
+  app.kubernetes.io/managed-by: {{ $root.Release.Service }}
+  helm.sh/chart: {{ print "orrery-" $root.Chart.Version | replace "+" "_" }}
+{{- end }}
+
+{{- define "orrery.ports" -}}
+native: 7700
+status: 7780
+redis: 6379
+tikv: 20160
+pd: 2379
+pd-raw: 2389
+pd-v2: 2399
+{{- end }}

@@ -1,0 +1,55 @@
+{{- define "orrery.monitoringMetadata" -}}
+{{ include "orrery.metadata" (list (first .) (last .) "monitoring") }}
+{{- with (first .).Values.monitoring.labels }}
+{{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{- if .Values.monitoring.prometheus }}
+{{- /* The rules take a job for one cluster. */}}
+{{- $job := printf "%s/%s" .Release.Namespace .Release.Name }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  {{- include "orrery.monitoringMetadata" (list . "") | nindent 2 }}
+spec:
+  selector:
+    matchLabels:
+      {{- include "orrery.selector" (list . "store") | nindent 6 }}
+  podMetricsEndpoints:
+    - port: status
+      path: /metrics
+      relabelings:
+        - {action: replace, targetLabel: job, replacement: {{ quote $job }}}
+        - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
+      {{- if not .Values.tls.insecure }}
+      scheme: https
+      tlsConfig:
+        serverName: {{ include "orrery.pods" (list . 1) }}
+        ca:
+          {{- if .Values.tls.issuer }}
+          secret: {name: {{ .Release.Name }}-store-any, key: ca.crt}
+          {{- else }}
+          secret: {name: {{ quote .Values.tls.secret }}, key: ca.pem}
+          {{- end }}
+      {{- end }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  {{- include "orrery.monitoringMetadata" (list . "") | nindent 2 }}
+spec:
+  {{- .Files.Get "monitoring/alerts.yml" | replace "job=\"orrery\"" (printf "job=%q" $job) | fromYaml | toYaml | nindent 2 }}
+{{- end }}
+
+{{- if .Values.monitoring.dashboard }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "orrery.monitoringMetadata" (list . "-dashboard") | nindent 2 }}
+    grafana_dashboard: "1"
+data:
+  orrery.json: {{ .Files.Get "monitoring/dashboard.json" | quote }}
+{{- end }}

@@ -1,0 +1,25 @@
+# Gives each pod its name. Stores must find each other before they are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "orrery.metadata" (list . "-stores" "store") | nindent 2 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "orrery.selector" (list . "store") | nindent 4 }}
+  ports:
+    - {name: native, port: 7700}
+---
+# Leads clients to a ready store. TiKV clients learn each store's own address from the PD ports.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "orrery.metadata" (list . "" "store") | nindent 2 }}
+spec:
+  selector:
+    {{- include "orrery.selector" (list . "store") | nindent 4 }}
+  ports:
+    {{- range $name, $port := omit (include "orrery.ports" . | fromYaml) "native" "tikv" }}
+    - {name: {{ $name }}, port: {{ $port }}}
+    {{- end }}
