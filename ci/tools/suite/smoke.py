@@ -32,6 +32,7 @@ class Run:
 
 RUNS = [
     Run(CHECKOUT, "deps", "every package is there"),
+    Run(CHECKOUT, "kubernetes --list", r"\nupdate +A rolling update"),  # Its steps need root. The night runs them.
     Run(RELEASE, "nightly 10 --only campaign --seeds 1 --day 0", r"1 seeds green.*matrix: (?s:.*)\n1 passed, 0 failed\n"),
     Run(RELEASE, "nightly 0.5 --only explorer", r"no violation(?s:.*)\n1 passed, 0 failed\n"),
     Run(RELEASE, "checkers --quick --no-figures --count 20 --seed 1", r"\n[1-9]\d* histories, 0 differences"),

@@ -1,0 +1,1 @@
+"""ci/kubernetes: the container file, the Helm chart and the CronJob on a Kubernetes with one node."""

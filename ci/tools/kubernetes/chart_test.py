@@ -1,0 +1,90 @@
+"""The Helm chart renders, and refuses bad values by name. ci/kubernetes runs it."""
+import re
+import sys
+import unittest
+
+from common import ROOT, capture, say
+from kubernetes import tools
+
+CHART = ROOT / "deploy" / "helm" / "orrery"
+GOOD = "image.repository=registry.example/orrery,tls.secret=certs"
+
+
+def helm(*words, values="", name="db"):
+    return capture([tools.helm(), "template", name, CHART, "--kube-version=1.34.0", "--set", f"{GOOD},{values}".rstrip(","), *words])
+
+
+def rendered(*words, values=""):
+    """The text of each object by its kind and name."""
+    done = helm(*words, values=values)
+    assert done.exit_code == 0, done.errors
+    found = [(re.search(r'^kind: (\w+)\nmetadata:\n  name: "(.*)"', text, re.MULTILINE), text) for text in done.output.split("\n---")]
+    return {f"{head[1]}/{head[2]}": text for head, text in found if head}
+
+
+class Chart(unittest.TestCase):
+    def test_the_versions_are_those_of_the_project(self):
+        version = re.search(r"project\(orrery VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())[1]
+        self.assertEqual(re.findall(r"(?m)^(?:version|appVersion): (.*)", (CHART / "Chart.yaml").read_text()), [version] * 2)
+        self.assertIn(f"orrery:{version}\n", (ROOT / "deploy/campaign/cronjob.yaml").read_text())
+
+    def test_the_defaults_are_secure_and_keep_stores_apart(self):
+        objects = rendered()
+        self.assertCountEqual(objects, ["StatefulSet/db", "Service/db", "Service/db-stores", "PodDisruptionBudget/db",
+                                        "Job/db-init", "Job/db-drain", "Job/db-remove"])
+        user, group = re.search(r"USER (\d+):(\d+)", (ROOT / "deploy/container/Containerfile").read_text()).groups()
+        for part in ("auth.required=true", "scheme: HTTPS", "podAntiAffinity", "host=$(NODE)", f"runAsUser: {user}",
+                     f"fsGroup: {group}"):
+            self.assertIn(part, objects["StatefulSet/db"])
+        self.assertNotIn("public_metrics", objects["StatefulSet/db"])
+        self.assertNotIn("store-any.key", objects["Job/db-init"])
+
+    def test_only_an_installation_founds_and_restores(self):
+        restoring = "restore.to=latest,backup.url=s3://bucket/db,stores=4"
+        self.assertRegex(rendered(values=restoring)["Job/db-init"], r"(?s)- restore\s+- s3://bucket/db\s+- --to\s+- latest.*db-3\.")
+        self.assertNotIn("Job/db-init", rendered("--is-upgrade", values=f"{restoring},backup.follow=true"))
+        self.assertNotIn("Job/db-init", rendered(values="init=false"))
+
+    def test_scaling_changes_no_pod(self):
+        three, five = (rendered(values=f"stores={count}")["StatefulSet/db"] for count in (3, 5))
+        self.assertEqual(three.replace("replicas: 3", "replicas: 5"), five)
+
+    def test_settings_become_toml(self):
+        stores = rendered("--set-json", 'settings={"raft": {"log_entries_max": 20000000}, "placement": {"leader_zones": ["a"]}}')
+        self.assertIn("--set=raft.log_entries_max=20000000", stores["StatefulSet/db"])
+        self.assertIn(r'--set=placement.leader_zones=[\"a\"]', stores["StatefulSet/db"])
+
+    def test_the_options_add_their_objects(self):
+        objects = rendered(values="tls.secret=,tls.issuer=ca,tls.hosts={db.example},backup.follow=true,backup.url=s3://bucket,"
+                                  "backup.secret=aws,monitoring.prometheus=true,monitoring.dashboard=true,monitoring.labels.a=b")
+        self.assertIn('"db.example"', objects["Certificate/db-store-any"])
+        self.assertIn("orrery://user/root", objects["Certificate/db-user-root"])
+        self.assertIn('secretRef: {name: "aws"}', objects["Deployment/db-backup"])
+        self.assertIn('replacement: "default/db"', objects["PodMonitor/db"])
+        self.assertIn('up{job="default/db"}', objects["PrometheusRule/db"])
+        self.assertEqual(objects["PrometheusRule/db"].count("alert: "), (CHART / "monitoring/alerts.yml").read_text().count("alert: "))
+        self.assertRegex(objects["ConfigMap/db-dashboard"], r"(?s)\n    a: b\n.*schemaVersion")
+
+    def test_bad_values_are_refused_by_name(self):
+        for values, name in {
+            "stores=2": "stores", "stores=many": "stores", "replicas=5": "replicas", "volume.size=100": "volume.size",
+            "volume.size=100GB": "volume.size", "image.repository=": "image.repository", "tls.secret=": "tls.issuer",
+            "image.repository=orrery:1": "image.repository", "image.pullPolicy=never": "image.pullPolicy",
+            "tls.insecure=true": "tls.insecure", "tls.secrets=a": "secrets", "tls.hosts={a}": "tls.hosts",
+            "settings.auth.required=false": "auth", "settings.placement.replicas=5": "settings.placement.replicas",
+            "resources.limits.memory=4GiB": "limits.memory", "backup.follow=true": "backup.claim", "backup.url=/mnt": "backup.url",
+            "restore.to=latest,backup.claim=a,backup.follow=true": "backup.follow", "stopWaitSeconds=0": "stopWaitSeconds",
+            "restore.to=latest,backup.claim=a,init=false": "init=true",
+        }.items():
+            with self.subTest(values):
+                done = helm(values=values)
+                self.assertEqual((done.exit_code, done.output), (1, ""))
+                self.assertRegex(done.errors.partition("Error:")[2], name)  # Helm writes a path with dots or with slashes.
+        self.assertIn("release's name", helm(name="my.db").errors)
+
+
+if __name__ == "__main__":
+    if not tools.helm():
+        say("skipped: no Helm: it is neither in PATH nor in build/tools/, and there is no micromamba to install it")
+        sys.exit(77)
+    unittest.main()

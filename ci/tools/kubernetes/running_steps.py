@@ -1,0 +1,135 @@
+"""The steps that disturb a running cluster under load."""
+
+import contextlib
+import json
+import os
+import pathlib
+import signal
+import ssl
+import time
+from collections.abc import Iterator
+
+from common import capture
+from kubernetes import cluster, layout, page
+from kubernetes.cluster import eventually, expect, kubectl
+from kubernetes.load import tls_connection
+from kubernetes.release import Release, ctl, host_of, stores
+
+HELD_SECONDS = 10  # A store that is not held is gone sooner.
+
+
+def update(release: Release) -> None:
+    """A rolling update restarts every store."""
+    release.need()
+    before = cluster.processes()
+    with release.loaded():
+        release.page.run("Updating")
+        release.expect_stores(3)
+    expect(not set(before.values()) & set(cluster.processes().values()), "the update has not restarted every store")
+    arguments = pathlib.Path(f"/proc/{process_of('db-0')}/cmdline").read_text()
+    expect("limits.slow_request_ms=500" in arguments, f"the store has not got the new setting: {arguments}")
+
+
+def mistake(release: Release) -> None:
+    """A setting that the stores refuse stops one pod only, and the next upgrade repairs it."""
+    release.need()
+    before = cluster.processes()
+    with release.loaded():
+        page.shell("helm upgrade db deploy/helm/orrery --reuse-values --set settings.raft.tick_ms=0")
+        eventually("a log that names the setting", lambda: "tick_ms" in capture(["kubectl", "logs", "db-2", "--tail=1"], 60).output)
+        now = cluster.processes()
+        expect(all(now[pod] == before[pod] for pod in ("db-0", "db-1")), "the update has gone on")
+        page.shell("helm upgrade db deploy/helm/orrery --reuse-values --set settings.raft.tick_ms=100 --wait")
+        release.expect_stores(3)
+
+
+def process_of(pod: str) -> int:
+    container = cluster.processes()[pod].rpartition("/")[2]
+    return int(pathlib.Path("/run/containerd/io.containerd.runtime.v2.task/k8s.io", container, "init.pid").read_text())
+
+
+@contextlib.contextmanager
+def frozen(pod: str) -> Iterator[None]:
+    process = process_of(pod)
+    os.kill(process, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(process, signal.SIGCONT)
+
+
+def disruption(release: Release) -> None:
+    """While one store is frozen, another is neither evicted nor stopped."""
+    release.need()
+    eviction = layout.WORK / "eviction.json"
+    eviction.write_text(json.dumps({"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "db-2"}}))
+    before = cluster.processes()["db-2"]
+    with release.loaded():
+        with frozen("db-0"):
+            eventually("a used-up budget", lambda: cluster.objects("pdb")[0]["status"]["disruptionsAllowed"] == 0)
+            refusal = capture(["kubectl", "create", "--raw", "/api/v1/namespaces/default/pods/db-2/eviction", "-f", eviction], 60)
+            expect("disruption budget" in refusal.errors, f"the eviction was not refused: {refusal.output}{refusal.errors}")
+            process = process_of("db-2")
+            kubectl("delete", "pod", "db-2", "--wait=false")
+            time.sleep(HELD_SECONDS)
+            writes = release.tally.writes
+            eventually("writes while the pod is held", lambda: release.tally.writes > writes + 10)
+            expect(pathlib.Path(f"/proc/{process}").exists(), "the store has stopped, although the cluster needed it")
+        eventually("a new pod", lambda: cluster.processes().get("db-2", before) != before)
+        release.expect_stores(3)
+
+
+def scale(release: Release) -> None:
+    """The cluster goes from 3 stores to 5, 3 and 5, and is rolled back to 3."""
+    release.need()
+    before = cluster.processes()
+    with release.loaded():
+        first_ids = grow(release)
+        release.page.run("Scaling", 1)
+        expect(sorted(stores("tombstone")) == ["db-3", "db-4"], "the departed stores were not removed")
+        release.expect_stores(3)
+        expect(not first_ids & grow(release), "a removed store has returned with its old id")
+        release.page.run("Scaling", 2)
+        release.expect_stores(3)
+    expect(cluster.processes() == before, "scaling has restarted a store")
+
+
+def grow(release: Release) -> set[int]:
+    """Returns the ids of the new stores. They get a replica and a seat in PD, so that there is something to take back."""
+    release.page.run("Scaling", 0)
+    release.expect_stores(5)
+    ids = {pod: store["store"] for pod, store in stores("up").items()}
+    old = next(member["store"] for member in ctl("member", "list")["members"] if member["store"] != ids["db-4"])
+    kubectl("exec", "db-0", "--", "orrery", "ctl", "member", "replace", "--old", old, "--store", ids["db-4"], "--timeout", 120)
+    eventually("a replica on a new store", lambda: any(stores("up")[pod]["replicas"] for pod in ("db-3", "db-4")))
+    return {ids["db-3"], ids["db-4"]}
+
+
+def volume(release: Release) -> None:
+    """A pod loses its volume, and is ready only when the cluster can do without another store."""
+    release.need()
+    before = cluster.volume_of("data-db-2")
+    with release.loaded():
+        release.page.run("Replacing a volume")
+        cluster.await_ready(3)
+        ctl("store", "can-stop", "--store", f"{host_of('db-1')}:7700")
+        release.expect_stores(3)
+    expect(cluster.volume_of("data-db-2") != before, "the pod still has its old volume")
+
+
+def served_certificate(pod: str) -> bytes | None:
+    with tls_connection(host_of(pod), 6379, host_of(pod)) as connection:
+        return connection.getpeercert(binary_form=True)
+
+
+def certificates(release: Release) -> None:
+    """The stores take renewed certificates without a restart, and a restarted one is admitted with them."""
+    release.need()
+    before = cluster.processes()
+    with release.loaded():
+        release.page.run("Renewing certificates")
+        renewed = ssl.PEM_cert_to_DER_cert((page.FOLDER / "renewed" / "store-any.pem").read_text())
+        eventually("the renewed certificate", lambda: all(served_certificate(pod) == renewed for pod in before))
+        expect(cluster.processes() == before, "the renewal has restarted a store")
+        kubectl("delete", "pod", "db-1")
+        release.expect_stores(3)
