@@ -106,17 +106,18 @@ void RedisWriteWatch::OnPut(RedisRowJudge& judge, ByteView row, ByteView value) 
   // Commands write a member with its record. One that comes alone, as from a restore, may be an orphan.
   const auto unknown = [](const Bytes&) { return Result<std::optional<Bytes>>(std::optional<Bytes>()); };
   const RedisRowJudge::Verdict verdict = judge.Judge(row, value, unknown).value();
-  if (verdict.is_new) OnReplaced(row);
+  const bool is_listed = verdict.is_new && OnReplaced(row);
   if (verdict.role == Role::kMember && verdict.is_of_collection) return;
-  OnRead(row, verdict);
+  if (!is_listed) OnRead(row, verdict);
   // A foreign row is visited once, to be counted.
   if (verdict.role != Role::kRecord) return due_.Note(SpanOf(row, verdict.end), 0);
   if (verdict.dead_at_ms != DueRanges::kNever) due_.SetTimer(key_of_(row), {verdict.dead_at_ms, verdict.changed_ms});
 }
 
-void RedisWriteWatch::OnReplaced(ByteView place) {
-  const bool is_unread = due_.has_unread() && due_.IsUnread(SpanOfKey(place));
-  if (is_unread || collections_.IsNoted(key_of_(place))) due_.Note(SpanOfKey(place), 0);
+bool RedisWriteWatch::OnReplaced(ByteView place) {
+  const bool is_listed = collections_.IsNoted(key_of_(place));
+  if (is_listed || (due_.has_unread() && due_.IsUnread(SpanOfKey(place)))) due_.Note(SpanOfKey(place), 0);
+  return is_listed;
 }
 
 void RedisWriteWatch::OnRead(ByteView row, const RedisRowJudge::Verdict& verdict) {

@@ -59,8 +59,8 @@ class RedisWriteWatch {
 
   /// Rows that are committed together, in key order, share a `judge`.
   void OnPut(RedisRowJudge& judge, ByteView row, ByteView value);
-  /// The record at `place` was removed, or replaced by an unknown one.
-  void OnReplaced(ByteView place);
+  /// The record at `place` was removed, or replaced by an unknown one. Returns whether it was among collections().
+  bool OnReplaced(ByteView place);
   /// For each row that a visit reads.
   void OnRead(ByteView row, const RedisRowJudge::Verdict& verdict);
 
