@@ -57,20 +57,20 @@ void AppendRowKey(KeyMode mode, Keyspace keyspace, ByteView user_key, Bytes& out
 }
 
 void AppendMemcomparable(ByteView key, Bytes& out) {
-  size_t at = 0;
-  while (true) {
-    const size_t taken = std::min(kGroupBytes, key.size() - at);
-    out.append(key.substr(at, taken));
-    out.append(kGroupBytes - taken, '\0');
-    out.push_back(static_cast<char>(kMarker - (kGroupBytes - taken)));
-    at += taken;
-    if (taken < kGroupBytes) return;  // A full last group is followed by an empty one.
+  // A full last group is followed by an empty one.
+  const size_t begin = out.size();
+  out.resize(begin + (key.size() / kGroupBytes + 1) * (kGroupBytes + 1));
+  char* group = out.data() + begin;
+  for (; key.size() >= kGroupBytes; key.remove_prefix(kGroupBytes), group += kGroupBytes + 1) {
+    std::copy_n(key.data(), kGroupBytes, group);
+    group[kGroupBytes] = static_cast<char>(kMarker);
   }
+  std::ranges::copy(key, group);
+  group[kGroupBytes] = static_cast<char>(kMarker - (kGroupBytes - key.size()));
 }
 
 Bytes Memcomparable(ByteView key) {
   Bytes out;
-  out.reserve((key.size() / kGroupBytes + 1) * (kGroupBytes + 1));
   AppendMemcomparable(key, out);
   return out;
 }
