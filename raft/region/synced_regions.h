@@ -1,6 +1,7 @@
 #pragma once
 
-#include <set>
+#include <algorithm>
+#include <vector>
 
 #include "runtime/base/ids.h"
 #include "runtime/base/metrics.h"
@@ -13,18 +14,19 @@ class SyncedRegions {
   /// Something of `region` became durable with the `sync`-th one. They are told in order.
   void Note(uint64_t sync, RegionId region) {
     if (sync != sync_ && !regions_.empty()) {
-      histogram_.Add(regions_.size());
+      std::ranges::sort(regions_);
+      histogram_.Add(static_cast<uint64_t>(std::unique(regions_.begin(), regions_.end()) - regions_.begin()));
       regions_.clear();
     }
     sync_ = sync;
-    regions_.insert(region);
+    regions_.push_back(region);
   }
   /// All but the last one.
   const Histogram& histogram() const { return histogram_; }
 
  private:
   uint64_t sync_ = 0;
-  std::set<RegionId> regions_;
+  std::vector<RegionId> regions_;  ///< Some of them several times.
   Histogram histogram_{1, 14};
 };
 
