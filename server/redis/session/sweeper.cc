@@ -43,7 +43,11 @@ void RedisSweeper::Start() {
 void RedisSweeper::OnCommit(const std::vector<KeyValue>& changes) {
   RedisRowJudge judge;
   for (const auto& [row, head] : changes) {
-    head.empty() ? writes_.OnReplaced(row) : writes_.OnPut(judge, row, head);
+    if (head.empty()) {
+      writes_.OnReplaced(row);
+    } else {
+      writes_.OnPut(judge, row, head);
+    }
     YieldAfterWork(WorkOfBytes(4 * row.size()));
   }
 }
