@@ -14,5 +14,5 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 if(NOT ORRERY_ASAN AND NOT ORRERY_TSAN)
   add_test(NAME orrery_module_test
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/module_test.py ${CMAKE_COMMAND} ${CMAKE_BINARY_DIR} ${CMAKE_CXX_COMPILER})
-  set_tests_properties(orrery_module_test PROPERTIES TIMEOUT 600 REQUIRED_FILES ${CMAKE_BINARY_DIR}/orrery)  # Builds the libraries.
+  set_tests_properties(orrery_module_test PROPERTIES TIMEOUT 600 REQUIRED_FILES "${CMAKE_BINARY_DIR}/orrery;${CMAKE_BINARY_DIR}/orrery-sim")
 endif()

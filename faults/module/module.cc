@@ -75,8 +75,9 @@ Status LoadLibrary(const std::string& path) {
   if (modules.hashes.contains(file.string())) return Status::Ok();
   ORRERY_ASSIGN_OR_RETURN(const std::string content, ReadWholeFile(file.string()));
   if (dlopen(file.c_str(), RTLD_NOW | RTLD_LOCAL) == nullptr) {
+    const std::string why = dlerror();  // NOLINT(concurrency-mt-unsafe): the simulator has one thread.
     return Status(StatusCode::kInvalidArgument,
-                  fmt::format("{}. A module is a shared library that was built against this program's package", dlerror()));
+                  why + ". A module is a shared library that was built against this program's package");
   }
   const std::vector<Registration> workloads = std::exchange(modules.registered, {});
   if (workloads.empty()) return Status(StatusCode::kInvalidArgument, "it has no ORRERY_SIMULATION_WORKLOAD");
