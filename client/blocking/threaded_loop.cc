@@ -152,7 +152,8 @@ Result<ClusterClient> ClusterClient::Open(const ClusterClientOptions& options) {
                         .key = options.tls_key};
   }
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<RealProcess> process, RealProcess::Create(real));
-  return ClientLoop::MakeClient(std::make_unique<ThreadedLoop>(std::move(process), options), options.timeout, real.cluster);
+  return ClientLoop::MakeClient(std::make_unique<ThreadedLoop>(std::move(process), options), options.timeout,
+                                real.cluster);
 }
 
 }  // namespace orrery

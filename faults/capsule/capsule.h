@@ -19,9 +19,9 @@ namespace orrery::faults {
 
 /// What program made a run. Fingerprints can be compared only between equal builds.
 struct BuildId {
-  std::string commit;   ///< Full hash; "unknown" outside of a repository.
-  std::string patch;    ///< Hash of what differs from the commit in the sources; empty: nothing.
-  std::string rocksdb;  ///< Version of the engine.
+  std::string commit;        ///< Full hash; "unknown" outside of a repository.
+  std::string patch;         ///< Hash of what differs from the commit in the sources; empty: nothing.
+  std::string rocksdb;       ///< Version of the engine.
   std::string modules = {};  ///< Hash of the modules that were loaded; empty: none.
 
   bool operator==(const BuildId&) const = default;

@@ -228,7 +228,8 @@ class CapsuleParser {
     options.operation_timeout = reader.Seconds("operation_timeout_seconds", options.operation_timeout, 0.001, kHour);
     const Status known = MakeWorkload(workload.name, options).status();
     if (!known.ok()) {
-      const std::string hint = capsule_.build.modules.empty() ? "" : ". The capsule needs a module: name it with --load";
+      const std::string hint =
+          capsule_.build.modules.empty() ? "" : ". The capsule needs a module: name it with --load";
       reader.Complain(reader.NodeOf("name"), "name", std::string(known.message()) + hint);
     }
     const auto lines = reader.Texts("operations");

@@ -50,7 +50,8 @@ ExitCode Run(const RunArguments& arguments) {
   if (!kept.ok()) return Complain(kept, ExitCode::kUsage);
   SimulationOptions options;
   options.choices.seed = arguments.seed;
-  options.repro = ReproOf(fmt::format("run --scenario {} --seed {}{}", QuoteForShell(arguments.scenario), arguments.seed, arguments.folder_option));
+  options.repro = ReproOf(fmt::format("run --scenario {} --seed {}{}", QuoteForShell(arguments.scenario),
+                                      arguments.seed, arguments.folder_option));
   Recording recording;
   if (!arguments.capsule_path.empty()) options.recording = &recording;
   RunFrame frame;

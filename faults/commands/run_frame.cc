@@ -39,7 +39,9 @@ void AddOutputs(CLI::App& command, RunOutputs& outputs) {
   command.add_flag("--debug", outputs.debug, "With --trace: debug lines too, with clients' requests and replies");
   command.add_option("--events", outputs.events_path, "Write every event's hash to this file");
   command.add_option("--histories", outputs.history_folder, "Write the workloads' histories into this folder");
-  command.add_option("--break-at", outputs.break_at, "Run under gdb, and stop at the event with this number or at the violation")
+  command
+      .add_option("--break-at", outputs.break_at,
+                  "Run under gdb, and stop at the event with this number or at the violation")
       ->type_name("EVENT|violation")
       ->check(CheckBreakAt);
   command

@@ -28,8 +28,8 @@ struct RunOutputs {
   bool debug = false;
   std::string events_path;
   std::string history_folder;
-  std::string break_at;   ///< An event's number, or kBreakAtViolation; empty: none.
-  std::string stop_at;    ///< See SimulationOptions.
+  std::string break_at;  ///< An event's number, or kBreakAtViolation; empty: none.
+  std::string stop_at;   ///< See SimulationOptions.
 };
 
 /// --json, --trace, --debug, --events, --histories, --break-at and --stop-at.

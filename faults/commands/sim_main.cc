@@ -185,7 +185,8 @@ int main(int argc, char** argv) {
       "Exit codes: 0 all invariants held; 1 usage; 10 safety; 11 no progress; 12 a node crashed by itself; 13 "
       "nondeterminism; 14 harness; 15 undecided; 16 not reproduced.");
   std::vector<std::string> modules;
-  app.add_option("--load", modules, "Before the command: a module with workloads of your own (docs/simulate/modules.md)")
+  app.add_option("--load", modules,
+                 "Before the command: a module with workloads of your own (docs/simulate/modules.md)")
       ->type_name("FILE")
       ->allow_extra_args(false);
   orrery::faults::Action action;

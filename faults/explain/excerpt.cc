@@ -130,7 +130,8 @@ class ExcerptChooser {
   void ChooseRegions() {
     const Subject with_relatives{.regions = RegionsWithRelatives()};
     // Changes have a share of their own, so that many lines of logs do not crowd them out.
-    TakeAround(count_ / 4, 0, [&](const TimelineEvent& event) { return subject_.HasRegionOf(event) && IsRegionChange(event.kind); });
+    TakeAround(count_ / 4, 0,
+               [&](const TimelineEvent& event) { return subject_.HasRegionOf(event) && IsRegionChange(event.kind); });
     TakeAround(count_, 0, [&](const TimelineEvent& event) {
       return with_relatives.HasRegionOf(event) &&
              (IsRegionChange(event.kind) || event.kind == "replica" || event.kind == "log" || event.kind == "fault");
@@ -155,7 +156,8 @@ class ExcerptChooser {
   /// What the disks of the subject's stores did last, and what they failed to keep.
   void ChooseDisks() {
     const auto take = [this](size_t count, std::string_view kind) {
-      TakeAround(count, 0, [&](const TimelineEvent& event) { return event.kind == kind && subject_.lanes.contains(event.lane); });
+      TakeAround(count, 0,
+                 [&](const TimelineEvent& event) { return event.kind == kind && subject_.lanes.contains(event.lane); });
     };
     take(count_ / 3, "disk");
     for (const std::string_view kind : {"disk_error", "lost", "dropped"}) take(count_ / 8, kind);
@@ -171,7 +173,9 @@ class ExcerptChooser {
         if (events_[before].kind == "note") chosen_.insert(before);
       }
     }
-    TakeAround(count_ / 4, 0, [&](const TimelineEvent& event) { return event.kind == "note" && event.event == events_[pivot_].event; });
+    TakeAround(count_ / 4, 0, [&](const TimelineEvent& event) {
+      return event.kind == "note" && event.event == events_[pivot_].event;
+    });
   }
 
   /// Another transaction's request may have removed a lock: the next reply of that store about the key.

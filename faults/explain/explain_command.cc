@@ -39,7 +39,8 @@ CLI::Validator WholeNumber(uint64_t least) {
 }
 
 /// What `run --break-at` needs to stop where the run first went wrong. A check that runs all the time stops by itself,
-/// and so does a crash. One that reads a history comes too late, so the run stops at the event that dates the violation.
+/// and so does a crash. One that reads a history comes too late, so the run stops at the event that dates the
+/// violation.
 Result<std::string> PlaceOfViolation(const RunSource& source) {
   ORRERY_ASSIGN_OR_RETURN(const Timeline timeline, LoadTimeline(source));
   if (timeline.outcome == "ok") {
@@ -90,7 +91,9 @@ void AddExplain(CLI::App& app, const std::string& scenario_folder, std::function
       ->check(WholeNumber(0));
   command->add_option("--until", options.until_event, "End the history at this event")->check(WholeNumber(1));
   command->add_flag("--full", options.full, "Do not shorten lines");
-  command->add_option("--break-at", arguments->break_at, "Instead, replay under gdb and stop at this event or at the violation")
+  command
+      ->add_option("--break-at", arguments->break_at,
+                   "Instead, replay under gdb and stop at this event or at the violation")
       ->type_name("EVENT|violation")
       ->check(CheckBreakAt);
   command->callback([arguments, &action] {

@@ -116,7 +116,8 @@ class Explainer {
     const std::vector<size_t>& losses = of_subject.empty() ? of_liars : of_subject;
     if (losses.empty()) return;
     const size_t first = options_.full ? 0 : losses.size() - std::min(losses.size(), kSyncedLossesMax);
-    text_ += fmt::format("\nBefore that, a power loss took data that had been synced{}:\n", first > 0 ? ", last this" : "");
+    text_ +=
+        fmt::format("\nBefore that, a power loss took data that had been synced{}:\n", first > 0 ? ", last this" : "");
     for (size_t i = first; i < losses.size(); ++i) AddEvent(losses[i]);
   }
 

@@ -141,11 +141,11 @@ Result<Timeline> LoadTimeline(const RunSource& source) {
   const std::string trace_path = folder.path() + "/trace.txt";
   ORRERY_ASSIGN_OR_RETURN(const nlohmann::json report,
                           RunChild(source, {"--trace", trace_path, "--debug", "--histories", folder.path()}));
-  Timeline timeline{
-      .title = fmt::format("{} seed {}", report.value("scenario", ""), report.value("seed", uint64_t{0})),
-      .outcome = report.value("outcome", ""),
-      .words = report.value("words", ""),
-      .repro = fmt::format("orrery-sim {}{} {}", LoadOption(), source.file.empty() ? "run" : "replay", RunArguments(source))};
+  Timeline timeline{.title = fmt::format("{} seed {}", report.value("scenario", ""), report.value("seed", uint64_t{0})),
+                    .outcome = report.value("outcome", ""),
+                    .words = report.value("words", ""),
+                    .repro = fmt::format("orrery-sim {}{} {}", LoadOption(), source.file.empty() ? "run" : "replay",
+                                         RunArguments(source))};
   ORRERY_ASSIGN_OR_RETURN(const std::string trace, ReadWholeFile(trace_path));
   timeline.events = ParseTrace(trace);
   AddAnswers(timeline, ReadHistories(folder.path()));

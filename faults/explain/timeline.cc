@@ -104,8 +104,7 @@ class TraceParser {
     number_ = ParseDigits<uint64_t>(TakeWord(line)).value_or(number_);
     const std::string_view actor = TakeWord(line);
     std::string_view kind = TakeWord(line);
-    if (IsOneOf(kind,
-                {"", "delivery", "job", "job_done", "timer", "disconnect", "background", "stream", "machine"}))
+    if (IsOneOf(kind, {"", "delivery", "job", "job_done", "timer", "disconnect", "background", "stream", "machine"}))
       return;
     if (kind == "disk" && (line.ends_with(" IO_ERROR") || line.ends_with(" NO_SPACE"))) kind = "disk_error";
     if (kind == "log" && TakePrefix(line, "debug ")) kind = KindOfDebugLine(actor, line);

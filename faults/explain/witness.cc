@@ -28,8 +28,10 @@ std::optional<size_t> DatedViolation(const Timeline& timeline) {
   if (const auto fired =
           FindLast(timeline.events, [](const TimelineEvent& event) { return event.kind == "violation"; }))
     return fired;
-  if (const std::string store = timeline.words.substr(0, timeline.words.find(" exited by itself at ")); store != timeline.words) {
-    return FindLast(timeline.events, [&](const TimelineEvent& event) { return event.kind == "exit" && event.lane == store; });
+  if (const std::string store = timeline.words.substr(0, timeline.words.find(" exited by itself at "));
+      store != timeline.words) {
+    return FindLast(timeline.events,
+                    [&](const TimelineEvent& event) { return event.kind == "exit" && event.lane == store; });
   }
   if (timeline.words.find("/final") != std::string::npos) return std::nullopt;
   // An unknown outcome is only a client that gave up: it adds nothing to the evidence.

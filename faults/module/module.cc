@@ -107,7 +107,8 @@ std::string LoadedModulesHash() {
 
 }  // namespace orrery::faults
 
-extern "C" bool orrery_simulation_register(uint32_t version, const char* name, orrery::simulation::Workload* (*make)()) {
+extern "C" bool orrery_simulation_register(uint32_t version, const char* name,
+                                           orrery::simulation::Workload* (*make)()) {
   orrery::faults::ModulesOfProcess().registered.push_back({version, name == nullptr ? "" : name, make});
   return true;
 }

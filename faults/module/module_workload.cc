@@ -70,7 +70,8 @@ std::string UserText(std::string_view text) {
 class ModuleWorkload::Call final : public simulation::Step {
  public:
   /// `ordinal` is 0 for SetUp and Check.
-  Call(ModuleWorkload& workload, WorkloadClient& client, std::string_view actor, uint64_t ordinal, orrery::Random random)
+  Call(ModuleWorkload& workload, WorkloadClient& client, std::string_view actor, uint64_t ordinal,
+       orrery::Random random)
       : workload_(workload),
         runtime_(client.runtime),
         actor_(fmt::format("{}/{}", workload.setting_.name, actor)),

@@ -65,9 +65,10 @@ class Workload {
 /// in every version.
 extern "C" bool orrery_simulation_register(uint32_t version, const char* name, orrery::simulation::Workload* (*make)());
 
-/// Makes `Class`, a Workload with a default constructor, known to scenarios as `name`. Use it outside of functions, once
-/// for each workload of a module. A name has 1 to 32 lower-case letters, digits, "_" and "-", and begins with a letter.
-#define ORRERY_SIMULATION_WORKLOAD(name, Class)                                                         \
-  [[maybe_unused]] static const bool ORRERY_CONCAT_(orrery_workload_, __COUNTER__) =                    \
-      orrery_simulation_register(::orrery::simulation::kInterfaceVersion, name,                         \
+/// Makes `Class`, a Workload with a default constructor, known to scenarios as `name`. Use it outside of functions,
+/// once for each workload of a module. A name has 1 to 32 lower-case letters, digits, "_" and "-", and begins with a
+/// letter.
+#define ORRERY_SIMULATION_WORKLOAD(name, Class)                                      \
+  [[maybe_unused]] static const bool ORRERY_CONCAT_(orrery_workload_, __COUNTER__) = \
+      orrery_simulation_register(::orrery::simulation::kInterfaceVersion, name,      \
                                  []() -> ::orrery::simulation::Workload* { return new (Class)(); })

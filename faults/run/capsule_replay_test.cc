@@ -286,9 +286,11 @@ TEST_CASE("Replay: what the capsule promises and does not come is not reproduced
   CHECK(ReplayText(replayed.report, verdict).ends_with("not reproduced: expected safety/lost-write, got ok\n"));
   CHECK(ReplayText(replayed.report, verdict).find("recorded by") == std::string::npos);
   recorded.capsule.build = {.commit = "abc1234\n", .patch = "77", .rocksdb = "1.2.3", .modules = "88"};
-  const std::string text = ReplayText(replayed.report, JudgeReplay(recorded.capsule, replayed.report, true, ThisBuild()));
-  CHECK(text.find("recorded by: commit abc1234\\x0a with uncommitted changes 77, RocksDB 1.2.3, modules 88\nreplayed by: " +
-                  ToString(ThisBuild()) + "\nThe builds differ") != std::string::npos);
+  const std::string text =
+      ReplayText(replayed.report, JudgeReplay(recorded.capsule, replayed.report, true, ThisBuild()));
+  CHECK(text.find(
+            "recorded by: commit abc1234\\x0a with uncommitted changes 77, RocksDB 1.2.3, modules 88\nreplayed by: " +
+            ToString(ThisBuild()) + "\nThe builds differ") != std::string::npos);
 }
 
 TEST_CASE("Replay: a capsule keeps a deployment, with whole zones that fail and the factors of its faults") {

@@ -60,7 +60,8 @@ std::string HoldingText(const ReplicaRows& replica, const RowName& name) {
   const Result<RawValue> raw = DecodeRawValue(row->second);
   const bool is_raw = name.first == ColumnFamily::kData && raw.ok();
   const std::string expiry = is_raw && raw->expires_s != 0 ? fmt::format(" until {}", raw->expires_s) : "";
-  return fmt::format("store {} has {}{}", replica.store.value(), is_raw ? TracedValue(raw->value) : TracedValue(row->second), expiry);
+  return fmt::format("store {} has {}{}", replica.store.value(),
+                     is_raw ? TracedValue(raw->value) : TracedValue(row->second), expiry);
 }
 
 std::string DifferenceText(RegionId region, LogIndex applied, const ReplicaRows& one, const ReplicaRows& other) {

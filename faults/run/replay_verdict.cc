@@ -11,7 +11,10 @@ namespace orrery::faults {
 
 ReplayVerdict JudgeReplay(const Capsule& capsule, const SimulationReport& report, bool own_choices,
                           const BuildId& this_build) {
-  ReplayVerdict verdict{.expected = capsule.expected.signature, .shown = Signature(report), .recorded_by = capsule.build, .replayed_by = this_build};
+  ReplayVerdict verdict{.expected = capsule.expected.signature,
+                        .shown = Signature(report),
+                        .recorded_by = capsule.build,
+                        .replayed_by = this_build};
   verdict.reproduced = verdict.expected == verdict.shown;
   verdict.same_build = capsule.build == this_build && this_build.commit != "unknown";
   const bool comparable =
@@ -46,7 +49,8 @@ std::string ReplayText(const SimulationReport& report, const ReplayVerdict& verd
   }
   text += report.ToText();
   if (verdict.recorded_by != verdict.replayed_by) {
-    text += fmt::format("recorded by: {}\nreplayed by: {}\n", ToString(verdict.recorded_by), ToString(verdict.replayed_by));
+    text +=
+        fmt::format("recorded by: {}\nreplayed by: {}\n", ToString(verdict.recorded_by), ToString(verdict.replayed_by));
     if (!verdict.reproduced) {
       text += "The builds differ, so this does not prove a fix: an unrelated change can make a capsule miss its bug.\n";
     }

@@ -235,7 +235,8 @@ class Simulation {
         WorkloadClient client = ClientOf(node, 0, random_.Split("set up").Split(i));
         set_up_ = loaded->SetUp(client, node.DeadlineIn(plan_.liveness_limit));
       });
-      const RunOutcome outcome = world_.RunUntil([this] { return Broken() || set_up_; }, plan_.liveness_limit + kDrainLimit);
+      const RunOutcome outcome =
+          world_.RunUntil([this] { return Broken() || set_up_; }, plan_.liveness_limit + kDrainLimit);
       if (Broken() || !Progressed(outcome, "set up", "SetUp of a module did not end")) return false;
       const Status status = std::exchange(set_up_, std::nullopt).value_or(Status());
       if (!status.ok()) Fail({ExitCode::kLiveness, "no-progress", "set-up", status.ToString()});
@@ -299,7 +300,8 @@ class Simulation {
       if (stop_clients_) break;
       const WorkloadStats before = client.stats;
       const UnknownLaw::Write write = outcomes_.Begin(node, timeout);
-      if (is_judged) watch_.OnAsked(self, {.client = &client, .tap = &node.tap(), .workload = workload_index, .timeout = timeout});
+      if (is_judged)
+        watch_.OnAsked(self, {.client = &client, .tap = &node.tap(), .workload = workload_index, .timeout = timeout});
       client.cannot_retry = false;
       client.steps = entry->operation.ordinal;
       if (options_.trace != nullptr) TraceLine(name, "begin", Describe(entry->operation));

@@ -81,8 +81,8 @@ struct SimulationReport {
   /// A class within the outcome, for Signature(): the phase that made no progress, the code of an unexplained exit, the
   /// site of an assertion. Often empty.
   std::string symptom;
-  std::string words;  ///< For people; empty if all is well.
-  std::string repro;  ///< The line that repeats the run.
+  std::string words;                            ///< For people; empty if all is well.
+  std::string repro;                            ///< The line that repeats the run.
   std::vector<std::string> synced_losses = {};  ///< Of a run that failed: as SyncedLossesOf says (findings.h).
   sim::Fingerprint fingerprint;
   uint64_t events = 0;

@@ -37,7 +37,8 @@ TEST_CASE("RunPlan: the seeds of everything draw every size, replica count, prot
   // These two change the members of a cluster without a placement driver; remove_store and readd_replica stand for
   // them. The partial faults are in the pool of dense, which generator_test.cc checks. The scenario zones has
   // zone_outage.
-  CHECK(missing == std::set<std::string_view>{"drop_method", "drop_region", "readd_store", "replace_store", "zone_outage"});
+  CHECK(missing ==
+        std::set<std::string_view>{"drop_method", "drop_region", "readd_store", "replace_store", "zone_outage"});
 }
 
 TEST_CASE("RunPlan: every seed has the replicas, the zones and the options of a deployment") {

@@ -45,7 +45,8 @@ lasts_seconds = 2
 }
 
 TEST_CASE("Scenario: errors name file, line and key") {
-  CHECK(ErrorOf("title = \"x\"\nsped = 1") == "s.toml:2: sped: unknown key; there are cluster, fault, generate, run, title, workload");
+  CHECK(ErrorOf("title = \"x\"\nsped = 1") ==
+        "s.toml:2: sped: unknown key; there are cluster, fault, generate, run, title, workload");
   CHECK(ErrorOf("title = 3") == "s.toml:1: title: is an integer, must be a string");
   CHECK(ErrorOf("title = \"x\"\n[cluster]\nstores = 10") == "s.toml:3: cluster.stores: is 10; it must be 1 to 9");
   CHECK(ErrorOf("title = \"x\"\n[cluster]\nstores = [5, 3]") ==
@@ -118,14 +119,16 @@ TEST_CASE("Scenario: a deployment that cannot be simulated as written is refused
   CHECK(error("config = ''") == "s.toml:3: cluster.config: is empty");
   CHECK(error("config = 'c'\ncold = true").starts_with("s.toml:3: cluster.config: excludes cluster.cold"));
   const auto placed = [&](const std::string& rest) { return error("placement = true\n" + rest); };
-  CHECK(placed("replicas = 5\nstores = [3, 5]") == "s.toml:4: cluster.replicas: is 5, but cluster.stores may be as low as 3");
+  CHECK(placed("replicas = 5\nstores = [3, 5]") ==
+        "s.toml:4: cluster.replicas: is 5, but cluster.stores may be as low as 3");
   CHECK(placed("replicas = 3\nother_replicas = true").ends_with("excludes cluster.other_replicas"));
   CHECK(placed("zones = []").ends_with("zones: is empty"));
   CHECK(placed("zones = ['a b']").starts_with("s.toml:4: cluster.zones: a zone must be "));
   CHECK(placed("zones = ['a', 'b', 'c', 'd']").ends_with("has 4 entries, but there are at most 3 stores"));
   CHECK(placed("[[fault]]\nkind = 'zone_outage'").ends_with("has no effect without cluster.zones"));
   CHECK(placed("[[fault]]\nkind = 'kill'\nfactor = 3").ends_with("only slow_disk and slow_link have one"));
-  CHECK(placed("zones = ['a', 'b']\n[[fault]]\nkind = 'zone_outage'\n[[fault]]\nkind = 'slow_link'\nfactor = [2, 9]").empty());
+  CHECK(placed("zones = ['a', 'b']\n[[fault]]\nkind = 'zone_outage'\n[[fault]]\nkind = 'slow_link'\nfactor = [2, 9]")
+            .empty());
 }
 
 /// The rows of the reference by table and key: what the second column says of the values.

@@ -18,7 +18,7 @@ struct ServeSetup {
   std::string scenario_text;
   uint64_t seed = 0;
   WallTime wall_epoch;
-  std::vector<uint16_t> ports;  ///< Of the endpoints, in their order.
+  std::vector<uint16_t> ports;   ///< Of the endpoints, in their order.
   std::string config_text = {};  ///< Of the cluster.toml that the scenario names, if any.
 
   bool operator==(const ServeSetup&) const = default;

@@ -62,7 +62,8 @@ Result<ServePlan> DrawServePlan(const ServeSetup& setup, const std::string& file
     return Status(StatusCode::kInvalidArgument,
                   file + ": serve needs a scenario with cluster.placement and without cluster.loses_majority");
   }
-  if (!scenario.config_path.empty()) ORRERY_RETURN_IF_ERROR(SetConfig(scenario, setup.config_text, scenario.config_path));
+  if (!scenario.config_path.empty())
+    ORRERY_RETURN_IF_ERROR(SetConfig(scenario, setup.config_text, scenario.config_path));
   scenario.name = setup.scenario_name;
   scenario.workloads.clear();  // The program owns all keys.
   scenario.tikv_clients = false;

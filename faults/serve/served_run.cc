@@ -95,7 +95,8 @@ std::string ServedReportText(const SimulationReport& report) {
       "{} seed {}: cluster {}\n"
       "  {:.1f} virtual s, {}, {}, {}, {}, fingerprint {}\n",
       report.scenario, report.seed, report.exit_code == sim::ExitCode::kOk ? "ok" : "FAILED: " + report.outcome,
-      report.virtual_seconds, CountText(report.stores, "store"), CountText(faults, "fault"), CountText(report.restarts, "restart"), CountText(report.elections, "election"), report.fingerprint.ToString());
+      report.virtual_seconds, CountText(report.stores, "store"), CountText(faults, "fault"),
+      CountText(report.restarts, "restart"), CountText(report.elections, "election"), report.fingerprint.ToString());
   return report.words.empty() ? text : text + report.words + "\n";
 }
 

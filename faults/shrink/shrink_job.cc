@@ -253,9 +253,9 @@ Status ShrinkJob::Finish(const std::string& summary) {
   const std::string_view stopped =
       ReachesTarget(kept) ? "; the target is reached" : "; out of time: run again to continue";
   const double cpu_seconds = ChildrenCpuSeconds() + static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
-  fmt::print("{}\n{}\n{} (of {}), {} (of {}), {} bytes, {} runs in {:.0f} s, {:.0f} CPU s{}\n",
-             kept.story, summary, CountText(kept.faults.size(), "fault"), faults_before_, CountText(kept.operation_count(), "operation"), operations_before_,
-             fs::file_size(options_.out, ignored), tried_, MonotonicSeconds() - began_, cpu_seconds,
+  fmt::print("{}\n{}\n{} (of {}), {} (of {}), {} bytes, {} runs in {:.0f} s, {:.0f} CPU s{}\n", kept.story, summary,
+             CountText(kept.faults.size(), "fault"), faults_before_, CountText(kept.operation_count(), "operation"),
+             operations_before_, fs::file_size(options_.out, ignored), tried_, MonotonicSeconds() - began_, cpu_seconds,
              whole_ ? "" : stopped);
   fmt::print("repro: {} {}replay {}{}\n", program_name_, LoadOption(), QuoteForShell(options_.out),
              program_name_ == "orrery-sim" ? "  # " + ToString(ThisBuild()) : "");

@@ -215,7 +215,8 @@ std::string StreamsText(const Capsule& capsule) {
 
 std::string TellStory(const Capsule& capsule, const StorySources& sources) {
   std::vector<std::string> told;
-  const std::string size = fmt::format(": {}, {}", CountText(capsule.faults.size(), "fault"), CountText(capsule.operation_count(), "operation"));
+  const std::string size = fmt::format(": {}, {}", CountText(capsule.faults.size(), "fault"),
+                                       CountText(capsule.operation_count(), "operation"));
   told.push_back(sources.signature + size);  // Never shortened: it is what known failures are matched by.
   const std::string spares = capsule.cluster.spares == 0 ? "" : ", " + CountText(capsule.cluster.spares, "spare store");
   told.push_back(Shortened(fmt::format("{}{}, {}; {}", CountText(capsule.cluster.stores, "store"), spares,

@@ -69,14 +69,14 @@ TEST_CASE("Story: faults, leaders and operations with their answers in order, th
 }
 
 TEST_CASE("Story: it says which store lost what it had synced, and which call of a disk failed") {
-  const std::string story = TellStory(
-      BusyCapsule(1, 6), {.trace = "1.0 1 node2/disk disk write a.jnl at 0 +9 OK\n"
-                                   "1.0 2 node2/disk disk sync a.jnl at 9 +0 IO_ERROR\n"
-                                   "2.0 - node2/disk lost lost 9 bytes of a.jnl that it had synced\n"
-                                   "3.0 - invariant violation x\n",
-                          .histories = {},
-                          .signature = "x",
-                          .words = "y"});
+  const std::string story =
+      TellStory(BusyCapsule(1, 6), {.trace = "1.0 1 node2/disk disk write a.jnl at 0 +9 OK\n"
+                                             "1.0 2 node2/disk disk sync a.jnl at 9 +0 IO_ERROR\n"
+                                             "2.0 - node2/disk lost lost 9 bytes of a.jnl that it had synced\n"
+                                             "3.0 - invariant violation x\n",
+                                    .histories = {},
+                                    .signature = "x",
+                                    .words = "y"});
   CHECK(story.starts_with("x: 1 fault, 12 operations\n"));
   CHECK(Tells(story, "the disk of store2 fails: sync a.jnl"));
   CHECK(Tells(story, "store 2 lost 9 bytes of a.jnl that it had synced\n"));

@@ -38,8 +38,7 @@ ExitCode View(const ViewArguments& arguments) {
   }
   const Result<Timeline> timeline = LoadTimeline(arguments.source);
   if (!timeline.ok()) return FailView(ExitCode::kUsage, timeline.status().message());
-  const Status written =
-      WriteFileAtomically(path, RenderTimelinePage(*timeline, ExplainCommand(arguments.source)));
+  const Status written = WriteFileAtomically(path, RenderTimelinePage(*timeline, ExplainCommand(arguments.source)));
   if (!written.ok()) return FailView(ExitCode::kHarness, written.ToString());
   fmt::print("{}: {}, {} events\n{}\n", timeline->title, timeline->outcome, timeline->events.size(), path);
   return ExitCode::kOk;

@@ -469,7 +469,8 @@ TEST_CASE("Power loss: it tells what it took, and calls bytes synced only if a s
   }
   CHECK(told.contains("lost 3 bytes of log that it had not synced"));
   CHECK(told.contains("lost 6 bytes of log that it had synced: its disk ignores fsync"));
-  CHECK(told.contains("lost 1 byte of unnamed that it had synced, and the file's name: its folder had not been synced"));
+  CHECK(
+      told.contains("lost 1 byte of unnamed that it had synced, and the file's name: its folder had not been synced"));
 }
 
 TEST_CASE("Lying sync: it says ok, costs time, and a power loss takes what it said was safe") {
