@@ -57,13 +57,16 @@ uint64_t ResidentBytes(pid_t pid) {
   return resident_pages * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
 }
 
-/// Appends what is there, at most up to `size_max`; what is beyond is read and dropped. Closes at the end.
+/// Appends what is there, at most up to `size_max`; what is beyond is read and dropped. Closes at the end. Returns
+/// after more than a pipe holds, so that a child that never stops writing still meets its limits.
 void Drain(int& descriptor, std::string& text, size_t size_max) {
+  constexpr size_t kPipeBytesMax = size_t{1} << 20;
   char buffer[65536];
-  while (descriptor >= 0) {
+  for (size_t drained = 0; descriptor >= 0 && drained <= kPipeBytesMax;) {
     const ssize_t got = read(descriptor, buffer, sizeof(buffer));
     if (got > 0) {
       text.append(buffer, std::min(static_cast<size_t>(got), size_max - std::min(size_max, text.size())));
+      drained += static_cast<size_t>(got);
       continue;
     }
     if (got < 0 && errno == EINTR) continue;
@@ -71,6 +74,12 @@ void Drain(int& descriptor, std::string& text, size_t size_max) {
     close(descriptor);
     descriptor = -1;
   }
+}
+
+/// Leaves the process to be waited for.
+bool HasExited(pid_t pid) {
+  siginfo_t info{};
+  return waitid(P_PID, static_cast<id_t>(pid), &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid == pid;
 }
 
 }  // namespace
@@ -111,8 +120,12 @@ Result<WorkerPool::Ticket> WorkerPool::Start(std::vector<std::string> arguments,
 }
 
 void WorkerPool::Read(Worker& worker) {
+  const size_t tail = worker.limits.tail_bytes;
   Drain(worker.output, worker.result.output, SIZE_MAX);
-  Drain(worker.errors, worker.result.errors, kErrorsMax);
+  Drain(worker.errors, worker.result.errors, tail == 0 ? kErrorsMax : SIZE_MAX);
+  for (std::string* text : {&worker.result.output, &worker.result.errors}) {
+    if (tail != 0 && text->size() > 2 * tail) text->erase(0, text->size() - tail);
+  }
 }
 
 void WorkerPool::KillBeyondLimits(Worker& worker) {
@@ -143,10 +156,12 @@ std::optional<std::pair<WorkerPool::Ticket, WorkerResult>> WorkerPool::WaitAny(s
   while (!workers_.empty()) {
     std::vector<pollfd> waits;
     for (auto& [ticket, worker] : workers_) {
+      const bool exited = HasExited(worker.pid);  // Asked first, so that all its output is read below.
       Read(worker);
-      KillBeyondLimits(worker);
-      if (worker.output < 0 && worker.errors < 0) {
-        Reap(worker);
+      if (!exited) KillBeyondLimits(worker);
+      const bool closed = worker.output < 0 && worker.errors < 0;
+      if (closed || exited) {
+        closed ? Reap(worker) : End(worker);
         auto ended = workers_.extract(ticket);
         return std::pair(ended.key(), std::move(ended.mapped().result));
       }

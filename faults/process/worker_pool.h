@@ -18,6 +18,7 @@ struct WorkerLimits {
   double cpu_seconds = 0;     ///< Then SIGXCPU, a little later SIGKILL.
   double wall_seconds = 0;    ///< Then the pool kills it.
   uint64_t memory_bytes = 0;  ///< Of resident memory; then the pool kills it. Looked at five times a second.
+  size_t tail_bytes = 0;      ///< Of each output stream only the end is kept: at least so much, and at most twice that.
 };
 
 /// What became of a child process.
@@ -26,15 +27,16 @@ struct WorkerResult {
   int signal = 0;             ///< What ended it, or 0.
   bool wall_limit = false;    ///< The pool killed it for its wall time.
   bool memory_limit = false;  ///< The pool killed it for its memory.
-  std::string output;         ///< Standard output, whole.
-  std::string errors;         ///< Standard error, the first 64 KiB.
+  std::string output;         ///< Standard output, whole. But see WorkerLimits::tail_bytes.
+  std::string errors;         ///< Standard error, the first 64 KiB. Likewise.
   double cpu_seconds = 0;     ///< User and system.
   double wall_seconds = 0;
   uint64_t memory_bytes = 0;  ///< Peak of resident memory.
 };
 
 /// Child processes that run at the same time; whichever ends first is handed out first. Each is in a process group of
-/// its own: a ^C at the terminal reaches the harness, which decides. For the harness only, one thread.
+/// its own: a ^C at the terminal reaches the harness, which decides. When a child ends, processes of its group that
+/// still hold its output open are killed. For the harness only, one thread.
 class WorkerPool {
  public:
   using Ticket = uint64_t;

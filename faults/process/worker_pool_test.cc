@@ -46,6 +46,22 @@ TEST_CASE("Worker: much output arrives whole, of much complaint the beginning") 
   CHECK(result.errors.size() == size_t{64} << 10);
 }
 
+TEST_CASE("Worker: with a limit on its output, the end of both streams is kept") {
+  const WorkerResult result =
+      RunShell("head -c 3000000 /dev/zero; echo out; head -c 3000000 /dev/zero >&2; echo err >&2", {.tail_bytes = 100});
+  CHECK(result.output.ends_with("out\n"));
+  CHECK(result.errors.ends_with("err\n"));
+  CHECK(result.output.size() >= 100);
+  CHECK(result.output.size() <= 200);
+  CHECK(result.errors.size() <= 200);
+}
+
+TEST_CASE("Worker: a process that it leaves behind does not keep it from ending") {
+  const WorkerResult result = RunShell("sleep 600 & echo done; exit 3");
+  CHECK(result.exit_code == 3);
+  CHECK(result.output == "done\n");
+}
+
 TEST_CASE("Worker: limits of time end it and are told apart") {
   const WorkerResult wall = RunShell("sleep 60", {.wall_seconds = 0.2});
   CHECK(wall.wall_limit);
