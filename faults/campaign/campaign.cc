@@ -2,26 +2,30 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <charconv>
 #include <chrono>
-#include <cstdio>
 #include <filesystem>
-#include <memory>
 #include <optional>
 
+#include "faults/campaign/campaign_setup.h"
+#include "faults/campaign/conclusion.h"
+#include "faults/campaign/escape.h"
+#include "faults/campaign/history_step.h"
 #include "faults/campaign/ledger_file.h"
 #include "faults/campaign/progress.h"
+#include "faults/campaign/replay_step.h"
 #include "faults/campaign/results_folder.h"
 #include "faults/campaign/seed_runner.h"
 #include "faults/campaign/shrink_step.h"
 #include "faults/campaign/summary.h"
 #include "faults/campaign/view_step.h"
-#include "faults/capsule/capsule.h"
+#include "faults/capsule/scratch_folder.h"
 #include "faults/process/interrupt.h"
 #include "faults/process/worker_pool.h"
+#include "faults/run/count_text.h"
 #include "faults/scenario/generator.h"
 #include "faults/scenario/scenario.h"
-#include "runtime/base/random.h"
 
 namespace orrery::faults {
 namespace {
@@ -31,7 +35,8 @@ using Clock = std::chrono::steady_clock;  // lint: allow(clock) the harness meas
 
 constexpr std::chrono::milliseconds kPatience{250};
 constexpr const char* kLedgeredName = "ledgered";
-constexpr const char* kLabelName = "label";
+/// Of --minutes, for replaying earlier failures.
+constexpr double kReplayShare = 0.2;
 
 /// What a night of an earlier campaign showed.
 Result<Night> ReadNight(const std::string& path) {
@@ -44,133 +49,146 @@ Result<Night> ReadNight(const std::string& path) {
   return night;
 }
 
-/// What the scenarios of a campaign are: their names and contents.
-Result<std::string> ScenariosOf(const CampaignOptions& options) {
-  std::string text;
-  std::vector<std::string> scenarios = options.canaries;
-  for (const ScenarioShare& share : options.shares) scenarios.push_back(share.scenario);
-  for (const ScenarioShare& share : options.shares) {
-    const Result<Scenario> scenario = LoadScenario(share.scenario, options.scenario_folder);
-    if (!scenario.ok() || !scenario->generation || scenario->generation->from.empty()) continue;
-    const std::filesystem::path path = ScenarioPath(share.scenario, options.scenario_folder);
-    scenarios.push_back(ScenarioPath(scenario->generation->from, path.parent_path().string()));
-  }
-  for (const std::string& name : scenarios) {
-    ORRERY_ASSIGN_OR_RETURN(const std::string scenario, ReadWholeFile(ScenarioPath(name, options.scenario_folder)));
-    text += fmt::format("scenario {} {:016x}\n", name, Hash64(scenario));
-  }
-  return text;
-}
-
 /// A seed that was cut off, even if once only, may come to its end another time.
 bool IsWorthAnotherRun(const SeedResult& result) {
   const bool cut_off = result.exit_code == static_cast<int>(ExitCode::kUndecided);
   return !result.finished() && (cut_off || result.signature.starts_with("not_reproduced/undecided/"));
 }
 
-/// A short name of the sources this program is made of.
-std::string ThisCommit() {
-  const BuildId build = ThisBuild();
-  return build.commit.substr(0, 12) + (build.patch.empty() ? "" : "+changes");
+/// Each shard begins with other scenarios, so that together they reach all of them soon.
+Result<Schedule> ScheduleOf(const CampaignOptions& options, SeedRange all, ShardNumber shard) {
+  std::vector<ScenarioShare> shares = options.shares;
+  const size_t first = shard.index * std::max<size_t>(shares.size() / shard.count, 1) % shares.size();
+  std::rotate(shares.begin(), shares.begin() + static_cast<ptrdiff_t>(first), shares.end());
+  const SeedRange seeds = SeedsOfShard(all, shard);
+  Schedule schedule(shares, seeds.first, seeds.count);
+  for (const ScenarioShare& share : shares) {
+    ORRERY_ASSIGN_OR_RETURN(Scenario pool, LoadScenario(share.scenario, options.scenario_folder));
+    if (!pool.generation) continue;
+    schedule.Select(share.scenario, [pool = std::move(pool)](uint64_t seed) { return IngredientsOf(pool, seed); });
+  }
+  return schedule;
+}
+
+/// The shards deal out among themselves the canaries that one machine would run.
+std::vector<SeedJob> CanariesOf(const CampaignOptions& options, uint64_t first_seed, ShardNumber shard) {
+  std::vector<SeedJob> jobs;
+  uint64_t dealt = 0;
+  for (uint64_t i = 0; i < options.canary_seeds; ++i) {
+    for (const std::string& canary : options.canaries) {
+      if (dealt++ % shard.count != shard.index) continue;
+      jobs.push_back({.scenario = canary, .seed = first_seed + i, .purpose = SeedJob::Purpose::kCanary});
+    }
+  }
+  return jobs;
 }
 
 class Campaign {
  public:
   explicit Campaign(const CampaignOptions& options)
-      : options_(options),
-        program_(OwnProgram()),
-        schedule_(options.shares, options.first_seed, options.seeds),
-        runner_({.program = program_,
-                 .scenario_folder = options.scenario_folder,
-                 .double_run_every = options.double_run_every,
-                 .limits = options.limits}),
-        started_(Clock::now()) {}
+      : options_(options), shard_(options.shard.value_or(ShardNumber())), started_(Clock::now()) {}
 
   ExitCode Run() {
-    if (const Status status = Prepare(); !status.ok()) return Refuse(status);
-    if (const Status status = RunAll(); !status.ok()) {
-      runner_.KillAll();
-      progress_.Print(
-          fmt::format("orrery-sim: {}\n{} seeds are finished and kept\n", status.ToString(), summary_.results.size()));
-      return ExitCode::kHarness;
+    if (const Status status = Prepare(); !status.ok()) return RefuseCampaign(status);
+    Status status = ReplayEarlierFailures();
+    if (status.ok()) status = RunSeeds();
+    if (!status.ok()) {
+      progress_.Print(fmt::format("orrery-sim: {}\nIt ends here, with {} finished.\n", status.ToString(),
+                                  CountText(summary_.results.size(), "seed")));
+      WriteRecord(ShardEnding::kInterrupted).IgnoreError();  // It only spares a merge its wait.
+      return status.code() == StatusCode::kInvalidArgument ? ExitCode::kUsage : ExitCode::kHarness;
     }
-    summary_.wall_seconds = Elapsed();
-    Shrink();
-    return Report();
+    const ShardEnding ending = watch_.interrupted() ? ShardEnding::kInterrupted : ShardEnding::kFinished;
+    record_.wall_seconds = Elapsed();
+    FollowUp();
+    return Report(ending);
   }
 
  private:
-  /// Bad input is the user's, a full or broken disk ours.
-  static ExitCode Refuse(const Status& status) {
-    fmt::print(stderr, "orrery-sim: {}\n", status.ToString());
-    const bool disk = status.code() == StatusCode::kNoSpace || status.code() == StatusCode::kIoError;
-    return disk ? ExitCode::kHarness : ExitCode::kUsage;
+  Status Prepare() {
+    ORRERY_ASSIGN_OR_RETURN(known_, ReadKnownFailures(options_.known_path));
+    ORRERY_ASSIGN_OR_RETURN(summary_.setup, ChooseSetup(options_));
+    summary_.today = Today();
+    summary_.known = known_.failures;
+    if (!options_.history.folder.empty()) summary_.scope = SummaryScope::kMerged;
+    if (options_.shard) summary_.scope = SummaryScope::kShard;
+    record_ = {.setup = summary_.setup, .index = shard_.index, .jobs = options_.jobs};
+    ORRERY_ASSIGN_OR_RETURN(schedule_, ScheduleOf(options_, summary_.setup.seeds, shard_));
+    ORRERY_RETURN_IF_ERROR(options_.history.folder.empty() ? ReadEarlierNights() : ReadHistory());
+    if (options_.out.empty() && history_) ORRERY_RETURN_IF_ERROR(scratch_.emplace().status());
+    runner_options_ = {.program = OwnProgram(),
+                       .scenario_folder = options_.scenario_folder,
+                       .double_run_every = options_.double_run_every,
+                       .limits = options_.limits,
+                       .command = options_.command,
+                       .folder = scratch_ ? scratch_->path() : options_.out};
+    if (!options_.out.empty()) ORRERY_RETURN_IF_ERROR(BeginResults());
+    // A history that cannot be written is better known now than at the end.
+    return summary_.scope == SummaryScope::kMerged ? CampaignHistory::Lock(options_.history).status() : Status::Ok();
   }
 
-  Status Prepare() {
-    summary_.today = Today();
-    summary_.jobs = options_.jobs;
-    summary_.folder_option = options_.folder_option;
-    summary_.label = DateText(summary_.today) + " " + (options_.label.empty() ? ThisCommit() : options_.label);
-    for (const ScenarioShare& share : options_.shares) {
-      summary_.mix += fmt::format("{}{}:{}", summary_.mix.empty() ? "" : ", ", share.scenario, share.weight);
+  Status ReadHistory() {
+    const std::string& run = summary_.setup.run;
+    ORRERY_ASSIGN_OR_RETURN(history_, ReadHistoryFor(options_.history, summary_.setup));
+    summary_.earlier = history_->RunsBefore(run);
+    const size_t since = history_->runs().size() - summary_.earlier.size();
+    if (since == 0 || (since == 1 && !history_->runs().back().complete)) return Status::Ok();
+    return {StatusCode::kAlreadyExists,
+            fmt::format("{} holds the run {} already. Begin another, with a new --run and a new --out",
+                        options_.history.folder, run)};
+  }
+
+  Status ReadEarlierNights() {
+    if (!options_.ledger_folder.empty()) {
+      ORRERY_ASSIGN_OR_RETURN(ledger_file_, LedgerFile::Open(options_.ledger_folder));
+      ORRERY_ASSIGN_OR_RETURN(ledger_, ledger_file_->Read());
+      for (const Night& night : ledger_.nights) {
+        if (night.label != summary_.setup.label) summary_.earlier.push_back(RunOfNight(night));
+      }
+      if (options_.repeats_seeds() && !options_.resume) {
+        summary_.notes.push_back(
+            fmt::format("--seeds alone runs seeds 1 to {} every time, and the ledger counts them again. For new seeds, "
+                        "give --first-seed or --run, or use --history.",
+                        options_.seeds));
+        fmt::print(stderr, "warning: {}\n", summary_.notes.back());
+      }
     }
-    ORRERY_ASSIGN_OR_RETURN(scenarios_, ScenariosOf(options_));
-    for (const ScenarioShare& share : options_.shares) {
-      ORRERY_ASSIGN_OR_RETURN(Scenario pool, LoadScenario(share.scenario, options_.scenario_folder));
-      if (!pool.generation) continue;
-      schedule_.Select(share.scenario, [pool = std::move(pool)](uint64_t seed) { return IngredientsOf(pool, seed); });
+    if (!options_.baselines.empty()) summary_.earlier.clear();
+    for (const std::string& path : options_.baselines) {
+      ORRERY_ASSIGN_OR_RETURN(const Night night, ReadNight(path));
+      summary_.earlier.push_back(RunOfNight(night));
     }
-    if (!options_.out.empty()) {
-      ORRERY_ASSIGN_OR_RETURN(ResultsFolder folder, ResultsFolder::Open(options_.out));
-      folder_.emplace(std::move(folder));
-      if (options_.resume) ORRERY_RETURN_IF_ERROR(KeepLabel());
-    }
-    if (!options_.known_path.empty()) {
-      ORRERY_ASSIGN_OR_RETURN(const std::string text, ReadWholeFile(options_.known_path));
-      ORRERY_ASSIGN_OR_RETURN(summary_.known, ParseKnownFailures(text, options_.known_path));
-    }
-    ORRERY_RETURN_IF_ERROR(ReadEarlierNights());
-    return folder_ ? BeginResults() : Status::Ok();
+    return Status::Ok();
   }
 
   Status BeginResults() {
+    ORRERY_ASSIGN_OR_RETURN(ResultsFolder folder, ResultsFolder::Open(options_.out));
+    folder_.emplace(std::move(folder));
     ORRERY_ASSIGN_OR_RETURN(const uint64_t ledgered_lines, LedgeredLines());
     uint64_t cut_off = 0;
     const auto take = [&](SeedResult result, uint64_t line) {
       if (IsWorthAnotherRun(result)) {
         ++cut_off;
-        schedule_.Repeat(result.scenario, result.seed);
+        schedule_->Repeat(result.scenario, result.seed);
         return;
       }
-      schedule_.SkipDone(result.scenario, result.seed, result.spent_seconds);
+      schedule_->SkipDone(result.scenario, result.seed, result.spent_seconds);
       Keep(std::move(result), line > ledgered_lines);
     };
-    ORRERY_ASSIGN_OR_RETURN(const std::string identity, Identity());
-    ORRERY_RETURN_IF_ERROR(folder_->Begin(identity, options_.resume, take));
+    ORRERY_RETURN_IF_ERROR(folder_->Begin(IdentityOf(summary_.setup, shard_), options_.resume, take));
     if (folder_->lines() > 0) {
-      progress_.Print(fmt::format("resumed {}: {} seeds are finished already{}\n", summary_.label,
-                                  summary_.results.size(),
-                                  cut_off == 0 ? "" : fmt::format(", {} were cut off and are run again", cut_off)));
+      progress_.Print(fmt::format(
+          "resumed {}, with {} finished{}\n", summary_.setup.label, CountText(summary_.results.size(), "seed"),
+          cut_off == 0 ? "" : fmt::format(" and {} to run again after being cut off", cut_off)));
     }
-    return folder_->Write(kLabelName, summary_.label + "\n");
+    return WriteRecord(ShardEnding::kRunning);
   }
 
-  /// What makes results add up: the program, the scenarios, where the seeds begin, how they are run.
-  Result<std::string> Identity() const {
-    ORRERY_ASSIGN_OR_RETURN(const std::string binary, ReadWholeFile(program_));
-    return fmt::format("program {:016x}\nfirst seed {}\ndouble run {}\n{}", Hash64(binary), options_.first_seed,
-                       options_.double_run_every, scenarios_);
-  }
-
-  /// A campaign that is resumed, on another day or not, is the night it was begun as: it does not follow itself.
-  Status KeepLabel() {
-    Result<std::string> label = ReadWholeFile(folder_->PathOf(kLabelName));
-    if (label.code() == StatusCode::kNotFound) return Status::Ok();
-    if (!label.ok()) return label.status();
-    while (label->ends_with('\n')) label->pop_back();
-    if (!label->empty()) summary_.label = *std::move(label);
-    return Status::Ok();
+  Status WriteRecord(ShardEnding ending) {
+    record_.ending = ending;
+    if (!folder_) return Status::Ok();
+    record_.result_lines = folder_->lines();
+    return folder_->Write(ShardRecord::kFileName, FormatShardRecord(record_));
   }
 
   /// How many lines of the results an earlier part of this campaign has told the ledger already.
@@ -185,78 +203,70 @@ class Campaign {
     return count;
   }
 
-  Status ReadEarlierNights() {
-    if (!options_.ledger_folder.empty()) {
-      ORRERY_ASSIGN_OR_RETURN(LedgerFile file, LedgerFile::Open(options_.ledger_folder));
-      ledger_file_.emplace(std::move(file));
-      ORRERY_ASSIGN_OR_RETURN(ledger_, ledger_file_->Read());
-      summary_.ledger_nights = ledger_.nights.size();
-      summary_.earlier = ledger_.nights;
-      std::erase_if(summary_.earlier, [this](const Night& night) { return night.label == summary_.label; });
+  Status ReplayEarlierFailures() {
+    if (!history_) return Status::Ok();
+    const auto stop = [this] { return watch_.interrupted() || IsPast(kReplayShare); };
+    ORRERY_ASSIGN_OR_RETURN(
+        record_.replays, ReplayFailures(*history_, summary_.setup, shard_.index, runner_options_, options_.jobs, stop));
+    for (const ExampleReplay& replay : record_.replays) {
+      if (replay.outcome != ReplayOutcome::kFailed) continue;
+      progress_.Print(PlainLines(fmt::format("FAILED replay of {}: exit {} {}", FailureId(replay.signature),
+                                             replay.exit_code, replay.shown)) +
+                      ReproLineOf(replay.words));
     }
-    if (!options_.baselines.empty()) summary_.earlier.clear();
-    for (const std::string& path : options_.baselines) {
-      ORRERY_ASSIGN_OR_RETURN(Night night, ReadNight(path));
-      summary_.earlier.push_back(std::move(night));
-    }
-    return Status::Ok();
+    return WriteRecord(ShardEnding::kRunning);
   }
 
-  Status RunAll() {
-    std::vector<Schedule::Next> canaries;
-    for (uint64_t i = 0; i < options_.canary_seeds; ++i) {
-      for (const std::string& canary : options_.canaries) canaries.push_back({canary, options_.first_seed + i});
-    }
+  Status RunSeeds() {
+    SeedRunner runner(runner_options_);
+    const std::vector<SeedJob> canaries = CanariesOf(options_, summary_.setup.seeds.first, shard_);
     size_t next_canary = 0;
     while (!watch_.interrupted()) {
-      while (runner_.running() < options_.jobs) {
-        const bool canary = next_canary < canaries.size();
-        std::optional<Schedule::Next> next;
-        if (canary) {
-          next = canaries[next_canary++];
-        } else if (!Enough()) {
-          next = schedule_.Take();
+      while (runner.running() < options_.jobs) {
+        if (next_canary < canaries.size()) {
+          ORRERY_RETURN_IF_ERROR(runner.Begin(canaries[next_canary++]));
+          continue;
         }
+        const std::optional<Schedule::Next> next = Enough() ? std::nullopt : schedule_->Take();
         if (!next) break;
-        ORRERY_RETURN_IF_ERROR(runner_.Begin(next->scenario, next->seed, canary));
+        ORRERY_RETURN_IF_ERROR(runner.Begin({.scenario = next->scenario, .seed = next->seed}));
       }
-      if (runner_.running() == 0) break;
-      ORRERY_ASSIGN_OR_RETURN(std::optional<SeedRunner::Finished> finished, runner_.WaitAny(kPatience));
+      if (runner.running() == 0) break;
+      ORRERY_ASSIGN_OR_RETURN(std::optional<SeedRunner::Finished> finished, runner.WaitAny(kPatience));
       if (finished) ORRERY_RETURN_IF_ERROR(Take(*std::move(finished)));
       progress_.Show({.seconds = Elapsed(),
                       .seeds = summary_.seeds_of_this_part,
                       .failures = failures_,
-                      .running = runner_.running()});
+                      .running = runner.running()});
     }
-    runner_.KillAll();
+    runner.KillAll();
     progress_.Clear();
-    summary_.interrupted = watch_.interrupted();
-    if (summary_.interrupted) summary_.stopped = "interrupted";
     return Status::Ok();
   }
 
   bool Enough() {
-    if (failures_ >= options_.failures_max) {
-      summary_.stopped = fmt::format("stopped after {} failures", failures_);
-      return true;
-    }
-    return options_.minutes > 0 && Elapsed() > options_.minutes * 60;
+    if (failures_ < options_.failures_max) return IsPast(1);
+    record_.stopped = "stopped after " + CountText(failures_, "failure");
+    return true;
+  }
+
+  bool IsPast(double share_of_minutes) const {
+    return options_.minutes > 0 && Elapsed() > share_of_minutes * options_.minutes * 60;
   }
 
   double Elapsed() const { return std::chrono::duration<double>(Clock::now() - started_).count(); }
 
   Status Take(SeedRunner::Finished finished) {
     SeedResult& result = finished.result;
-    if (finished.canary) {
-      const bool caught = result.exit_code == static_cast<int>(ExitCode::kSafety) ||
-                          result.exit_code == static_cast<int>(ExitCode::kNodeCrashed);
-      AddSightings(summary_.sightings, result);
+    const std::string line = ToResultLine(result, finished.report);
+    if (finished.job.purpose == SeedJob::Purpose::kCanary) {
+      record_.canaries.push_back(line);
       AddSightings(for_ledger_, result);
-      summary_.canaries.push_back({std::move(result), caught});
+      AddCanary(summary_, std::move(result));
       return Status::Ok();
     }
-    schedule_.Done(result.scenario, result.spent_seconds);
-    if (folder_) ORRERY_RETURN_IF_ERROR(folder_->Append(ToResultLine(result, finished.report)));
+    schedule_->Done(result.scenario, result.spent_seconds);
+    if (folder_) ORRERY_RETURN_IF_ERROR(folder_->Append(line));
     summary_.seeds_of_this_part += result.finished() ? 1 : 0;
     if (!result.ok()) Announce(result);
     Keep(std::move(result), true);
@@ -266,16 +276,21 @@ class Campaign {
   void Announce(const SeedResult& result) {
     const bool excused = ExcuseOf(summary_, result.signature) != nullptr;
     if (!excused) ++failures_;
-    const bool first_time = !summary_.night.failures.contains(result.signature);
-    progress_.Print(fmt::format("{}FAILED {} seed {}: exit {} {}{}\n{}repro: {}\n", excused ? "(known) " : "",
-                                result.scenario, result.seed, result.exit_code, result.signature,
-                                result.confirmed ? ", confirmed" : "", first_time ? result.words + "\n" : "",
-                                CommandFor(summary_, result, "")));
+    const bool first_time = announced_.insert(result.signature).second;
+    progress_.Print(PlainLines(fmt::format("{}FAILED {} seed {}: exit {} {}{}", excused ? "(known) " : "",
+                                           result.scenario, result.seed, result.exit_code, result.signature,
+                                           result.confirmed ? ", confirmed" : "")) +
+                    (first_time ? PlainLines(result.words, kQuoteMargin) : "") +
+                    ReproLineOf(CommandFor(summary_.setup, result, "")));
+  }
+
+  std::string ReproLineOf(const std::string& command) const {
+    return PlainLines(fmt::format("repro: {}  # {}", command, ToString(summary_.setup.build)));
   }
 
   /// What the summary needs of a result, and the ledger if it is new to it: its counts are summed up and dropped.
   void Keep(SeedResult result, bool for_ledger) {
-    schedule_.Learn(result.scenario, result.seed, result.probes, result.cpu_seconds);
+    schedule_->Learn(result.scenario, result.seed, result.probes, result.cpu_seconds);
     if (for_ledger && !IsWorthAnotherRun(result)) {
       AddSightings(for_ledger_, result);
       AddToNight(night_for_ledger_, result);
@@ -283,66 +298,66 @@ class Campaign {
     AddResult(summary_, std::move(result));
   }
 
-  /// What is shrunk, and where it is written, is by now in the results.
-  void Shrink() {
-    if (options_.shrink_minutes <= 0 || summary_.interrupted) return;
-    const auto chosen = ChooseForShrinking(summary_.results, GroupFailures(summary_.results, {}));
-    summary_.minimal_runs = ShrinkFailures(
-        {.program = program_,
-         .scenario_folder = options_.scenario_folder,
-         .out = options_.out,
-         .minutes = options_.shrink_minutes,
-         .jobs = options_.jobs},
-        summary_.results, chosen, [this](const std::string& line) { progress_.Print(line); },
-        [this] { return watch_.interrupted(); });
+  /// Shrinks, records and draws the failures.
+  void FollowUp() {
+    const auto say = [this](const std::string& line) { progress_.Print(line); };
+    const auto stop = [this] { return watch_.interrupted(); };
+    const std::vector<SeedResult>& results = summary_.results;
+    if (options_.shrink_minutes > 0) {
+      record_.minimal_runs =
+          ShrinkFailures({.program = runner_options_.program,
+                          .scenario_folder = options_.scenario_folder,
+                          .out = options_.out,
+                          .minutes = options_.shrink_minutes,
+                          .jobs = options_.jobs},
+                         results, ChooseForShrinking(results, GroupFailures(results, {})), say, stop);
+    }
+    const Result<std::string> scenarios = ScenarioHashes(options_);
+    record_.scenarios_changed = !scenarios.ok() || *scenarios != summary_.setup.scenario_hashes;
+    if (record_.scenarios_changed) return;
+    const std::vector<FailureGroup> groups = GroupFailures(results, record_.minimal_runs);
+    if (summary_.scope != SummaryScope::kPlain) WriteWholeCapsules(runner_options_, results, groups, say, stop);
+    if (folder_) WriteFailurePages(runner_options_, results, groups, say, stop);
   }
 
-  ExitCode Report() {
-    const Result<std::string> scenarios = ScenariosOf(options_);
-    const bool changed = !scenarios.ok() || *scenarios != scenarios_;
-    if (changed) summary_.blindness.emplace_back("scenarios changed while the campaign ran: its seeds do not add up");
-    const std::set<std::string> existing = ExistingNames();
-    summary_.silent = ledger_.Silent(summary_.sightings, existing);
-    FinishSummary(summary_, existing);
-    if (folder_ && !changed) {
-      WriteFailurePages(
-          program_, options_, summary_, [this](const std::string& line) { progress_.Print(line); },
-          [this] { return watch_.interrupted(); });
-    }
-    const Status written = WriteReports(existing, changed);
-    if (!written.ok()) summary_.verdict = ExitCode::kHarness;
-    fmt::print("{}", ToText(summary_));
-    std::fflush(stdout);
-    if (!written.ok()) fmt::print(stderr, "orrery-sim: {}\n", written.ToString());
-    return summary_.verdict;
+  ExitCode Report(ShardEnding ending) {
+    const Status recorded = WriteRecord(ending);
+    summary_.shards = {record_};
+    ConclusionOptions conclusion{
+        .out = options_.out, .history = options_.history, .watched = WatchedNames(summary_.setup, known_)};
+    if (!runner_options_.folder.empty()) conclusion.folders = {runner_options_.folder};
+    summary_.run.silent = ledger_.Silent(summary_.sightings, conclusion.watched);
+    Status written = Conclude(summary_, conclusion);
+    if (written.ok()) written = AddToLedger(conclusion.watched);
+    return PrintConclusion(summary_, recorded.ok() ? written : recorded);
   }
 
-  Status WriteReports(const std::set<std::string>& existing, bool changed) {
-    if (folder_) {
-      ORRERY_RETURN_IF_ERROR(folder_->Write("report.html", ToHtml(summary_)));
-      ORRERY_RETURN_IF_ERROR(folder_->Write("junit.xml", ToJunit(summary_)));
-      ORRERY_RETURN_IF_ERROR(folder_->Write("matrix.json", MatrixJson(summary_.matrix)));
-    }
+  Status AddToLedger(const std::set<std::string>& watched) {
     // A night in which nothing came to its end, or whose seeds do not add up, tells no later one anything.
-    if (!ledger_file_ || summary_.interrupted || changed || night_for_ledger_.seeds == 0) return Status::Ok();
-    night_for_ledger_.label = summary_.label;
-    ORRERY_RETURN_IF_ERROR(ledger_file_->Add(for_ledger_, night_for_ledger_, existing));
+    const bool counts = summary_.run.complete && !record_.scenarios_changed && night_for_ledger_.seeds > 0;
+    if (!ledger_file_ || !counts) return Status::Ok();
+    night_for_ledger_.label = summary_.setup.label;
+    ORRERY_RETURN_IF_ERROR(ledger_file_->Add(for_ledger_, night_for_ledger_, watched));
     return folder_ ? folder_->Write(kLedgeredName, std::to_string(folder_->lines()) + "\n") : Status::Ok();
   }
 
   const CampaignOptions& options_;
-  std::string program_;
-  std::string scenarios_;  ///< As they were when the campaign began.
+  ShardNumber shard_;
   InterruptWatch watch_;
-  Schedule schedule_;
-  SeedRunner runner_;
   ProgressLine progress_;
+  KnownFailures known_;
+  SeedRunnerOptions runner_options_;
+  std::optional<Schedule> schedule_;
   std::optional<ResultsFolder> folder_;
+  std::optional<ScratchFolder> scratch_;    ///< For the history's capsules, if there is no other folder.
+  std::optional<CampaignHistory> history_;  ///< As it was when the campaign began.
   std::optional<LedgerFile> ledger_file_;
-  Ledger ledger_;  ///< As it was when the campaign began.
+  Ledger ledger_;  ///< Of --ledger, as it was when the campaign began.
   SightingsByScenario for_ledger_;
   Night night_for_ledger_;
+  ShardRecord record_;
   CampaignSummary summary_;
+  std::set<std::string> announced_;  ///< Signatures.
   uint64_t failures_ = 0;
   Clock::time_point started_;
 };

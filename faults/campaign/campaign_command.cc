@@ -4,8 +4,10 @@
 
 #include <CLI/CLI.hpp>
 #include <memory>
+#include <optional>
 
 #include "faults/campaign/campaign.h"
+#include "faults/campaign/merge.h"
 #include "faults/campaign/verify_fix.h"
 #include "faults/commands/amount_check.h"
 #include "faults/process/worker_pool.h"
@@ -20,6 +22,7 @@ using sim::ExitCode;
 struct CampaignArguments {
   CampaignOptions options;
   std::string scenarios;
+  std::optional<std::string> shard;
   uint64_t memory_mib = 4096;
   bool double_run = false;
 };
@@ -50,16 +53,49 @@ Status ChooseScenarios(CampaignArguments& arguments) {
   return Status::Ok();
 }
 
+/// For a user's program, which runs in real time and has no canaries.
+Status ChooseServedScenarios(CampaignArguments& arguments) {
+  CampaignOptions& options = arguments.options;
+  if (options.double_run_every != 0 || options.shrink_minutes > 0) {
+    return Status(StatusCode::kInvalidArgument,
+                  "a program under serve runs in real time, so --double-run and --shrink-minutes do not apply");
+  }
+  ORRERY_ASSIGN_OR_RETURN(options.shares,
+                          ParseShares(arguments.scenarios.empty() ? "serve/faults" : arguments.scenarios));
+  for (const ScenarioShare& share : options.shares) {
+    ORRERY_ASSIGN_OR_RETURN(const Scenario scenario, LoadScenario(share.scenario, options.scenario_folder));
+    if (scenario.placement && !scenario.loses_majority) continue;
+    return Status(
+        StatusCode::kInvalidArgument,
+        share.scenario + ": serve needs a scenario with cluster.placement and without cluster.loses_majority");
+  }
+  options.canary_seeds = 0;
+  if (!options.out.empty()) return Status::Ok();
+  return Status(StatusCode::kInvalidArgument, "a program needs --out, the folder for its recordings and its output");
+}
+
+Status ChooseShard(CampaignArguments& arguments) {
+  CampaignOptions& options = arguments.options;
+  if (!arguments.shard) return Status::Ok();
+  const Result<ShardNumber> shard = ParseShardNumber(*arguments.shard);
+  if (!shard.ok()) return shard.status().Wrap("--shard");
+  options.shard = *shard;
+  if (options.seeds == 0 || options.seeds >= shard->count) return Status::Ok();
+  return Status(
+      StatusCode::kInvalidArgument,
+      fmt::format("--seeds {} is divided among {} shards, and leaves some without any", options.seeds, shard->count));
+}
+
 Status Understand(CampaignArguments& arguments) {
   CampaignOptions& options = arguments.options;
-  ORRERY_RETURN_IF_ERROR(ChooseScenarios(arguments));
   if (arguments.double_run) options.double_run_every = 1;
+  ORRERY_RETURN_IF_ERROR(options.command.empty() ? ChooseScenarios(arguments) : ChooseServedScenarios(arguments));
+  ORRERY_RETURN_IF_ERROR(ChooseShard(arguments));
+  if (options.shares.empty())
+    return Status(StatusCode::kInvalidArgument, options.scenario_folder + " holds no scenario to run");
   options.limits.memory_bytes = arguments.memory_mib << 20;
   if (options.seeds == 0 && options.minutes <= 0) {
     return Status(StatusCode::kInvalidArgument, "specify --seeds or --minutes: a campaign has to end");
-  }
-  if (options.seeds > 0 && options.first_seed > UINT64_MAX - (options.seeds - 1)) {
-    return Status(StatusCode::kInvalidArgument, "--first-seed and --seeds: seeds end at 18446744073709551615");
   }
   if (options.canaries.empty() && options.canary_seeds > 0) {
     return Status(StatusCode::kInvalidArgument,
@@ -76,15 +112,53 @@ Status Understand(CampaignArguments& arguments) {
   return Status::Ok();
 }
 
+/// An unset variable in a job's command line must not go unnoticed.
+CLI::Validator NotEmpty() {
+  return {[](const std::string& text) { return std::string(text.empty() ? "is empty" : ""); }, ""};
+}
+
+/// Returns --history.
+CLI::Option* AddHistoryOptions(CLI::App& command, HistoryOptions& history) {
+  CLI::Option* folder =
+      command.add_option("--history", history.folder, "Folder of the history: docs/simulate/history.md")
+          ->check(NotEmpty());
+  command.add_flag("--new-history", history.may_be_new, "Begin the history if there is none")->needs(folder);
+  command
+      .add_option("--repository", history.repository,
+                  "The git checkout that was tested; a commit that names a failure's id counts as its fix")
+      ->needs(folder);
+  return folder;
+}
+
+/// Call after AddOptions().
+void AddShardOptions(CLI::App& command, CampaignArguments& arguments) {
+  CampaignOptions& options = arguments.options;
+  CLI::Option* run = command.add_option("--run", options.run, "Name of this campaign, which chooses its first seed")
+                         ->check([](const std::string& name) { return std::string(CheckRunName(name).message()); });
+  command
+      .add_option_function<std::string>(
+          "--shard", [&arguments](const std::string& text) { arguments.shard = text; },
+          "Run one part of the campaign, from 0/N to N-1/N; `merge` joins them")
+      ->type_name("INDEX/COUNT")
+      ->needs(run, command.get_option("--out"))
+      ->excludes(command.get_option("--ledger"));
+  AddHistoryOptions(command, options.history)
+      ->excludes(command.get_option("--ledger"), command.get_option("--baseline"));
+}
+
 void AddOptions(CLI::App& command, CampaignArguments& arguments) {
   CampaignOptions& options = arguments.options;
   command.add_option("--scenarios", arguments.scenarios,
                      "NAME[:WEIGHT],...: shares of the CPU time; default: all but `quiet`");
-  command.add_option("--first-seed", options.first_seed)->check(CLI::NonNegativeNumber)->capture_default_str();
-  command.add_option("--seeds", options.seeds, "Per scenario")->check(CLI::NonNegativeNumber);
+  command
+      .add_option_function<uint64_t>(
+          "--first-seed", [&options](const uint64_t& seed) { options.first_seed = seed; },
+          "Default: from --run; else 1 with --seeds and no --history; else a random one")
+      ->check(CLI::NonNegativeNumber);
+  command.add_option("--seeds", options.seeds, "Per scenario, of all shards together")->check(CLI::NonNegativeNumber);
   command.add_option("--minutes", options.minutes, "Start no more seeds after this many minutes")->check(Amount());
   command.add_option("--jobs", options.jobs, "Concurrent processes")->check(CLI::Range(1, 256))->capture_default_str();
-  command.add_option("--out", options.out, "Folder for results.jsonl, report.html, matrix.json and junit.xml");
+  command.add_option("--out", options.out, "Folder for the results and the reports");
   command.add_flag("--resume", options.resume, "Resume the campaign in that folder");
   CLI::Option* double_run = command.add_flag("--double-run", arguments.double_run,
                                              "Every seed twice, with memory placed and filled differently");
@@ -104,7 +178,7 @@ void AddOptions(CLI::App& command, CampaignArguments& arguments) {
   command.add_option("--baseline", options.baselines, "Earlier campaigns to compare with, the oldest first")
       ->delimiter(',');
   command.add_option("--known-failures", options.known_path, "File of known failures, which do not fail the campaign");
-  command.add_option("--ledger", options.ledger_folder, "Folder of the ledger of all nights");
+  command.add_option("--ledger", options.ledger_folder, "Folder of a ledger, which keeps only counts; see --history");
   command.add_option("--label", options.label, "Label of this night, besides the date (default: the commit)");
   command.add_option("--cpu-limit", options.limits.cpu_seconds, "CPU seconds of one run; 0: none")
       ->check(Amount())
@@ -127,6 +201,12 @@ void AddCampaign(CLI::App& app, const std::string& scenario_folder, std::functio
   CLI::App* campaign =
       app.add_subcommand("campaign", "Run many seeds in parallel processes: docs/simulate/campaigns.md");
   AddOptions(*campaign, *arguments);
+  AddShardOptions(*campaign, *arguments);
+  // As an ordinary list option, CLI11 would split a word such as "[1,2]" into elements.
+  campaign->add_option("command", arguments->options.command, "After --: a program that each seed runs under `serve`")
+      ->expected(CLI::detail::expected_max_vector_size, -1)
+      ->allow_extra_args(false)
+      ->take_all();
   campaign->callback([arguments, scenario_folder, &action] {
     arguments->options.folder_option = FolderOption("", arguments->options.scenario_folder, scenario_folder);
     action = [arguments] {
@@ -137,6 +217,18 @@ void AddCampaign(CLI::App& app, const std::string& scenario_folder, std::functio
       return RunCampaign(arguments->options);
     };
   });
+}
+
+void AddMerge(CLI::App& app, std::function<ExitCode()>& action) {
+  const auto options = std::make_shared<MergeOptions>();
+  CLI::App* merge = app.add_subcommand("merge", "Join the shards of a campaign into one report, and write the history");
+  merge->add_option("folders", options->folders, "The --out of each shard, or a folder that holds them")->required();
+  merge->add_option("--out", options->out, "Folder for the reports");
+  AddHistoryOptions(*merge, options->history);
+  merge->add_option("--known-failures", options->known_path, "File of known failures, which do not fail the campaign");
+  merge->add_option("--wait-minutes", options->wait_minutes, "Wait so long for shards that are missing or running")
+      ->check(Amount());
+  merge->callback([options, &action] { action = [options] { return MergeShards(*options); }; });
 }
 
 void AddVerifyFix(CLI::App& app, std::function<ExitCode()>& action) {

@@ -138,14 +138,14 @@ def cut_off_then_resumed(lab):
     check("the ledger has one night of it, without what was cut off",
           [(night["seeds"], night["failures"]) for night in nights] == [(2, {})], nights)
     check("--resume runs it again, and its second line stands", code == 0 and
-          f"{2 - len(cut_off)} seeds are finished already, {len(cut_off)} were cut off and are run again" in text and
+          re.search(f"with {2 - len(cut_off)} seeds? finished and {len(cut_off)} to run again", text) and
           sorted(r["scenario"] for r in results) == sorted(["tiny", "long", *cut_off]), text)
     folder = lab.folder / "all-in-one"
     code, text = lab.run("--scenarios", "tiny", "--seeds", 2, "--canary-seeds", 0, "--out", folder, "--ledger", folder)
     check("results and ledger may share a folder", code == 0 and (folder / "ledger.json").exists(), text)
     code, text = lab.run(*base, "--resume")
     check("then it is finished, and still the night it was begun as",
-          code == 0 and "first: 2 seeds are finished already" in text, text)
+          code == 0 and "first, with 2 seeds finished" in text, text)
 
 
 def one_at_a_time(lab):
@@ -250,7 +250,7 @@ def failing(lab):
     summary = [line for line in text.splitlines() if line.startswith("  orrery-sim run --scenario fails --seed ")]
     check("a run and the summary say how to repeat it", own and summary, text)
     for pasted in (line.split("orrery-sim ")[1] for line in (own + summary)):
-        done = subprocess.run([lab.program, *pasted.split(), "--json"], capture_output=True, text=True, timeout=60)
+        done = subprocess.run([lab.program, *shlex.split(pasted, comments=True), "--json"], capture_output=True, text=True, timeout=60)
         check("such a line works where it is pasted", done.returncode == 11 and
               json.loads(done.stdout)["signature"] == signature, (pasted, done.stdout, done.stderr))
     pages = re.findall(r'<a href="([^"]+)">View the timeline', (out / "report.html").read_text())
@@ -259,7 +259,9 @@ def failing(lab):
     code, text = lab.run(*base, "--label", "two")
     check("the next night it is known", code == 11 and f"2 x {signature} (known)" in text, text)
     code, text = lab.run("--scenarios", "tiny", "--seeds", 2, "--ledger", ledger, "--label", "three")
-    check("when it stays away it is gone", code == 0 and f"gone: {signature}" in text, text)
+    check("when it stays away from a few seeds it is quiet", code == 0 and f"quiet: {signature}" in text, text)
+    code, text = lab.run("--scenarios", "tiny", "--seeds", 8, "--ledger", ledger, "--label", "three more")
+    check("when it should have been seen five times it is gone", code == 0 and f"gone: {signature}" in text, text)
     code, text = lab.run(*base, "--label", "four")
     check("when it comes back it has regressed", code == 11 and f"2 x {signature} (regressed)" in text, text)
     code, text = lab.run("--scenarios", "fails", "--seeds", 1, "--baseline", out)

@@ -21,7 +21,7 @@ constexpr size_t kTailBytes = 4000;
 std::string Tail(const std::string& text) {
   if (text.size() <= kTailBytes) return text;
   const size_t line = text.find('\n', text.size() - kTailBytes);
-  return text.substr(line == std::string::npos ? text.size() - kTailBytes : line + 1);
+  return text.substr(line == std::string::npos || line + 1 == text.size() ? text.size() - kTailBytes : line + 1);
 }
 
 bool RanOutOfMemory(const WorkerResult& worker) {
@@ -124,6 +124,45 @@ SeedResult Classify(const std::string& scenario, uint64_t seed, const WorkerResu
   result.spent_seconds = worker.cpu_seconds;
   result.memory_bytes = worker.memory_bytes;
   if (result.cpu_seconds == 0) result.cpu_seconds = worker.cpu_seconds;
+  return result;
+}
+
+SeedResult ClassifyReplay(const std::string& scenario, uint64_t seed, const WorkerResult& worker,
+                          const WorkerLimits& limits) {
+  Result<SeedResult> report = ParseRunReport(LastLine(worker.output));
+  const bool told = report.ok() && worker.signal == 0 && !report->signature.empty();
+  SeedResult result = told ? *std::move(report) : Classify(scenario, seed, worker, limits);
+  if (result.words.empty()) result.words = worker.errors;  // Where a crash speaks.
+  return result;
+}
+
+std::string_view ServedReportIn(std::string_view output) {
+  // A process that the program left behind may have printed after it.
+  const size_t key = output.rfind("\"command_exit_code\":");
+  if (key == std::string_view::npos) return {};
+  const size_t begin = output.rfind('\n', key) + 1;
+  return output.substr(begin, output.find('\n', key) - begin);
+}
+
+SeedResult ClassifyServed(const std::string& scenario, uint64_t seed, const WorkerResult& worker,
+                          const WorkerLimits& limits) {
+  const std::string_view line = ServedReportIn(worker.output);
+  const Result<SeedResult> report = ParseRunReport(line);
+  const bool program_failed = report.ok() && report->ok() && report->command_exit_code.value_or(0) != 0 &&
+                              report->command_exit_code == worker.exit_code;
+  WorkerResult cluster = worker;
+  cluster.output = line;
+  if (program_failed) cluster.exit_code = 0;
+  // The program's complaints, even of memory, say nothing about a cluster that came to its end.
+  if (report.ok() && !report->fingerprint.empty()) cluster.errors.clear();
+  SeedResult result = Classify(scenario, seed, cluster, limits);
+  if (!program_failed || !result.ok()) return result;
+  result.exit_code = static_cast<int>(ExitCode::kSafety);
+  result.outcome = "program-failed";
+  result.signature = fmt::format("program/exit-{}", worker.exit_code);
+  const std::string printed = worker.output.substr(0, static_cast<size_t>(line.data() - worker.output.data()));
+  result.words = fmt::format("The command exited with {}. The end of its output:\n{}{}", worker.exit_code,
+                             Tail(printed), Tail(worker.errors));
   return result;
 }
 

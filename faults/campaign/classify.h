@@ -16,6 +16,17 @@ std::string_view LastLine(std::string_view output);
 /// (15), "harness-crashed" and "no-report" kHarness (14). None of these seeds has finished.
 SeedResult Classify(const std::string& scenario, uint64_t seed, const WorkerResult& worker, const WorkerLimits& limits);
 
+/// The same for `replay --json`, whose exit code says whether it reproduced: the result is what the run showed.
+SeedResult ClassifyReplay(const std::string& scenario, uint64_t seed, const WorkerResult& worker,
+                          const WorkerLimits& limits);
+
+/// The report of `serve --json` within what it and the user's program printed. Empty if there is none.
+std::string_view ServedReportIn(std::string_view output);
+/// The same for `serve --json` with a user's program. If the cluster kept its invariants and the program exited with
+/// N, that is a kSafety failure (10) with the signature "program/exit-N", and the end of its output as words.
+SeedResult ClassifyServed(const std::string& scenario, uint64_t seed, const WorkerResult& worker,
+                          const WorkerLimits& limits);
+
 enum class Standing : uint8_t { kFirst, kSecond };
 
 /// Puts the second run of a seed beside the first, and says whose result, and report, stands now.

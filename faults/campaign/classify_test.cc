@@ -35,6 +35,24 @@ TEST_CASE("Classify: a report is believed if it fits how the process ended") {
   CHECK(Judge({.signal = SIGSEGV, .output = Report(0, "ok", "f")}).exit_code == 14);
 }
 
+TEST_CASE("Classify: under serve, a failure of the cluster outranks the program's, whatever the program prints") {
+  const auto served = [](int cluster, const std::string& outcome, int program) {
+    const std::string report =
+        R"({"command_exit_code":)" + std::to_string(program) + "," + Report(cluster, outcome, "f").substr(1);
+    return ClassifyServed("s", 1,
+                          {.exit_code = cluster == 0 ? program : cluster,
+                           .output = "mine\n" + report + "of a daemon\n",
+                           .errors = "std::bad_alloc\n"},
+                          kLimits);
+  };
+  CHECK(served(0, "ok", 0).ok());
+  CHECK(served(0, "ok", 12).signature == "program/exit-12");
+  CHECK(served(0, "ok", 12).exit_code == 10);
+  CHECK(served(0, "ok", 12).words.ends_with("mine\nstd::bad_alloc\n"));
+  CHECK(served(10, "lost-write", 143).signature == "safety/lost-write");
+  CHECK(ClassifyServed("s", 1, {.exit_code = 0, .output = "mine\n"}, kLimits).outcome == "no-report");
+}
+
 TEST_CASE("Classify: a crash has its words from standard error") {
   const SeedResult crash =
       Judge({.exit_code = 12, .output = Report(12, "node-crashed", "00", 0), .errors = "a.cc:1: x"});

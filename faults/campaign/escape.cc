@@ -1,6 +1,9 @@
 #include "faults/campaign/escape.h"
 
+#include <algorithm>
 #include <boost/locale/utf.hpp>
+
+#include "runtime/base/escape.h"
 
 namespace orrery::faults {
 
@@ -35,6 +38,16 @@ std::string Escape(std::string_view text) {
     }
   }
   return safe;
+}
+
+std::string PlainLines(std::string_view text, std::string_view margin) {
+  std::string lines;
+  while (!text.empty()) {
+    const size_t end = std::min(text.find('\n'), text.size());
+    lines.append(margin).append(EscapeLine(text.substr(0, end))).push_back('\n');
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  return lines;
 }
 
 }  // namespace orrery::faults

@@ -22,11 +22,11 @@ Result<WorkerResult> RunChild(const std::vector<std::string>& command, const Wor
   return Status(StatusCode::kCancelled, "interrupted");
 }
 
-std::string FileStemOf(const SeedResult& result) {
+std::string FileStemOf(const std::string& scenario, uint64_t seed) {
   // All of its path: two folders may hold scenarios of one name.
-  std::string name = std::filesystem::path(result.scenario).replace_extension().string();
+  std::string name = std::filesystem::path(scenario).replace_extension().string();
   std::replace(name.begin(), name.end(), '/', '_');
-  return fmt::format("{}-{}", name, result.seed);
+  return fmt::format("{}-{}", name, seed);
 }
 
 }  // namespace orrery::faults

@@ -26,6 +26,8 @@ struct FailureKind {
   std::string capsule;
   std::vector<size_t> seeds;  ///< Indices of results, the cheapest first.
   std::string page;           ///< The file of `orrery-sim view` beside the report, or empty.
+  std::string recording;      ///< Of a user's program: the paths of its recording and its output, or empty.
+  std::string output;
 };
 
 /// Failures with one symptom.

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "faults/campaign/comparison.h"
+#include "faults/campaign/ledger.h"
 #include "faults/campaign/shrink_step.h"
 
 namespace orrery::faults {
@@ -79,28 +79,7 @@ TEST_CASE("Shrinking: the cheapest of every group first, only what a replay can 
   CHECK(ChooseForShrinking(results, GroupFailures(results, {})) == std::vector<size_t>{2, 5, 3, 0});
 }
 
-TEST_CASE("Comparison: new, known, regressed, gone") {
-  const std::vector<Night> earlier = {{.label = "1", .seeds = 100, .failures = {{"old", 4}, {"flaky", 1}}},
-                                      {.label = "2", .seeds = 100, .failures = {{"flaky", 2}, {"mended", 10}}}};
-  Night now{.label = "3", .seeds = 50, .failures = {{"old", 1}, {"flaky", 1}, {"fresh", 1}}};
-  const Comparison comparison = Compare(earlier, now);
-  CHECK(comparison.against == "2");
-  CHECK(comparison.now.at("old") == Novelty::kRegressed);
-  CHECK(comparison.now.at("flaky") == Novelty::kKnown);
-  CHECK(comparison.now.at("fresh") == Novelty::kNew);
-  REQUIRE(comparison.gone.size() == 1);
-  CHECK(comparison.gone[0].signature == "mended");
-  CHECK(comparison.gone[0].expected == 5);
-}
-
-TEST_CASE("Comparison: the first night has nothing to be compared with") {
-  const Comparison comparison = Compare({}, {.label = "1", .seeds = 1, .failures = {{"a", 1}}});
-  CHECK(comparison.nights == 0);
-  CHECK(comparison.now.at("a") == Novelty::kNew);
-  CHECK(comparison.gone.empty());
-}
-
-TEST_CASE("Comparison: a seed that did not finish is no seed of a night, but its failure is one") {
+TEST_CASE("Night: a seed that did not finish is no seed of a night, but its failure is one") {
   Night night;
   AddToNight(
       night,

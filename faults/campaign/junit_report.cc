@@ -1,4 +1,4 @@
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <pugixml.hpp>
 #include <sstream>
@@ -50,10 +50,28 @@ void AddScenarioSuite(pugi::xml_node suites, const CampaignSummary& summary, con
       SetAttribute(test.append_child("skipped"), "message", "known: " + excuse->reason);
     } else {
       AddFailure(test, result.outcome, result.signature).text() =
-          ValidXmlText(result.words + "\n" + CommandFor(summary, result, "")).c_str();
+          ValidXmlText(result.words + "\n" + CommandFor(summary.setup, result, "")).c_str();
     }
   }
   SetTotals(suite, seconds);
+}
+
+/// A case for each example of an earlier failure.
+void AddReplaySuite(pugi::xml_node suites, const CampaignSummary& summary) {
+  const pugi::xml_node suite = suites.append_child("testsuite");
+  SetAttribute(suite, "name", "replays");
+  for (const ExampleReplay& replay : summary.run.replays) {
+    pugi::xml_node test = AddCase(suite, fmt::format("{} {}", FailureId(replay.signature), replay.example), 0);
+    if (replay.outcome == ReplayOutcome::kPassed) continue;
+    if (replay.outcome != ReplayOutcome::kFailed) {
+      SetAttribute(test.append_child("skipped"), "message", replay.words);
+    } else if (const KnownFailure* const excuse = ExcuseOf(summary, replay.shown); excuse != nullptr) {
+      SetAttribute(test.append_child("skipped"), "message", "known: " + excuse->reason);
+    } else {
+      AddFailure(test, "replay", replay.shown).text() = ValidXmlText(replay.words).c_str();
+    }
+  }
+  SetTotals(suite, 0);
 }
 
 /// One case that fails if the pipeline is blind, or has not seen enough to say anything.
@@ -62,8 +80,7 @@ void AddPipelineSuite(pugi::xml_node suites, const CampaignSummary& summary) {
   SetAttribute(suite, "name", "pipeline");
   const pugi::xml_node test = AddCase(suite, "canaries, ledger, known failures and the campaign's end", 0);
   for (const std::string& reason : summary.blindness) AddFailure(test, "blind", reason);
-  if (summary.interrupted) AddFailure(test, "undecided", "the campaign was interrupted");
-  if (summary.night.seeds == 0) AddFailure(test, "undecided", "no seed finished");
+  if (summary.undecided) AddFailure(test, "undecided", fmt::format("{}", fmt::join(summary.run.gaps, " ")));
   SetTotals(suite, 0);
 }
 
@@ -76,6 +93,7 @@ std::string ToJunit(const CampaignSummary& summary) {
   SetAttribute(declaration, "encoding", "UTF-8");
   const pugi::xml_node suites = document.append_child("testsuites");
   for (const auto& [scenario, totals] : summary.scenarios) AddScenarioSuite(suites, summary, scenario);
+  if (!summary.run.replays.empty()) AddReplaySuite(suites, summary);
   AddPipelineSuite(suites, summary);
   std::ostringstream text;
   document.save(text, "  ");

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "faults/capsule/files.h"
 #include "server/table_reader.h"
 
 namespace orrery::faults {
@@ -33,6 +34,20 @@ Result<KnownFailure> ReadFailure(const toml::table& table, std::string_view file
   return reader.status();
 }
 
+Status ReadRetired(const toml::table& table, std::string_view file, std::set<std::string>& retired) {
+  TableReader reader(table, file, "retired.");
+  reader.Require("names");
+  for (const auto& [name, node] : reader.Texts("names")) {
+    if (!name.starts_with("probe ") && !name.starts_with("fault ") && !name.starts_with("plan ")) {
+      reader.Complain(*node, "names",
+                      fmt::format(R"("{}" must begin with "probe ", "fault " or "plan ", as in the report)", name));
+    }
+    retired.insert(name);
+  }
+  RequiredText(reader, "reason");
+  return reader.Finish();
+}
+
 }  // namespace
 
 std::string DateText(int date) {
@@ -46,16 +61,24 @@ int Today() {
          static_cast<int>(static_cast<unsigned>(date.day()));
 }
 
-Result<std::vector<KnownFailure>> ParseKnownFailures(std::string_view text, std::string_view file) {
+Result<KnownFailures> ParseKnownFailures(std::string_view text, std::string_view file) {
   ORRERY_ASSIGN_OR_RETURN(const toml::table root, ParseToml(text, file));
   TableReader reader(root, file, "");
-  std::vector<KnownFailure> failures;
+  KnownFailures known;
   for (const toml::table* table : reader.Tables("failure")) {
-    ORRERY_ASSIGN_OR_RETURN(KnownFailure failure, ReadFailure(*table, file, failures));
-    failures.push_back(std::move(failure));
+    ORRERY_ASSIGN_OR_RETURN(KnownFailure failure, ReadFailure(*table, file, known.failures));
+    known.failures.push_back(std::move(failure));
   }
+  for (const toml::table* table : reader.Tables("retired"))
+    ORRERY_RETURN_IF_ERROR(ReadRetired(*table, file, known.retired));
   ORRERY_RETURN_IF_ERROR(reader.Finish());
-  return failures;
+  return known;
+}
+
+Result<KnownFailures> ReadKnownFailures(const std::string& path) {
+  if (path.empty()) return KnownFailures();
+  ORRERY_ASSIGN_OR_RETURN(const std::string text, ReadWholeFile(path));
+  return ParseKnownFailures(text, path);
 }
 
 const KnownFailure* FindKnown(const std::vector<KnownFailure>& known, std::string_view signature) {

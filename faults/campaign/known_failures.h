@@ -1,5 +1,6 @@
 #pragma once
 
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,6 +17,13 @@ struct KnownFailure {
   int line = 0;
 };
 
+/// The file of --known-failures.
+struct KnownFailures {
+  std::vector<KnownFailure> failures;
+  /// Probes and faults that were removed on purpose, as the ledger names them: "probe NAME", "fault NAME", "plan NAME".
+  std::set<std::string> retired;
+};
+
 /// "2026-12-31".
 std::string DateText(int date);
 
@@ -29,8 +37,14 @@ int Today();
 ///     reason = "what is known, or where to read it"
 ///     expires = 2026-12-31
 ///
-/// All three are needed, nothing else is allowed. kInvalidArgument "file:line: key: what is wrong".
-Result<std::vector<KnownFailure>> ParseKnownFailures(std::string_view text, std::string_view file);
+///     [[retired]]
+///     names = ["plan pause", "fault process_pause"]
+///     reason = "why they no longer occur"
+///
+/// Every key is needed, nothing else is allowed. kInvalidArgument "file:line: key: what is wrong".
+Result<KnownFailures> ParseKnownFailures(std::string_view text, std::string_view file);
+/// The same from a file. An empty path gives none.
+Result<KnownFailures> ReadKnownFailures(const std::string& path);
 
 /// The entry of a signature, or null.
 const KnownFailure* FindKnown(const std::vector<KnownFailure>& known, std::string_view signature);

@@ -20,15 +20,15 @@ expires = 2026-12-31
 )",
                                         "k.toml");
   REQUIRE(known.ok());
-  REQUIRE(known->size() == 1);
-  CHECK(known->front().expires == 20261231);
-  CHECK(DateText(known->front().expires) == "2026-12-31");
-  CHECK(FindKnown(*known, "safety/lost-write") == &known->front());
-  CHECK(FindKnown(*known, "safety/lost") == nullptr);
-  CHECK_FALSE(IsExpired(known->front(), 20261230));
-  CHECK(IsExpired(known->front(), 20261231));
-  CHECK(IsExpired(known->front(), 20270101));
-  CHECK(ParseKnownFailures("", "k.toml")->empty());
+  REQUIRE(known->failures.size() == 1);
+  CHECK(known->failures.front().expires == 20261231);
+  CHECK(DateText(known->failures.front().expires) == "2026-12-31");
+  CHECK(FindKnown(known->failures, "safety/lost-write") == &known->failures.front());
+  CHECK(FindKnown(known->failures, "safety/lost") == nullptr);
+  CHECK_FALSE(IsExpired(known->failures.front(), 20261230));
+  CHECK(IsExpired(known->failures.front(), 20261231));
+  CHECK(IsExpired(known->failures.front(), 20270101));
+  CHECK(ParseKnownFailures("", "k.toml")->failures.empty());
 }
 
 TEST_CASE("Known failures: errors name file, line and key") {
@@ -47,6 +47,16 @@ TEST_CASE("Known failures: errors name file, line and key") {
   CHECK(ErrorOf("[[failure]]\nexpires = 2026-13-31").starts_with("k.toml:2: "));
   const std::string one = "[[failure]]\nsignature = \"s\"\nreason = \"r\"\nexpires = 2026-12-31\n";
   CHECK(ErrorOf(one + one) == "k.toml:5: failure.signature: \"s\" appears twice");
+}
+
+TEST_CASE("Known failures: retired probes and faults are named as in the report, with a reason") {
+  const auto known = ParseKnownFailures("[[retired]]\nnames = [\"plan pause\", \"probe p\"]\nreason = \"r\"", "k.toml");
+  REQUIRE(known.ok());
+  CHECK(known->retired == std::set<std::string>{"plan pause", "probe p"});
+  CHECK(ErrorOf("[[retired]]\nnames = [\"plan pause\"]") == "k.toml:1: retired.reason: is missing");
+  CHECK(ErrorOf("[[retired]]\nreason = \"r\"") == "k.toml:1: retired.names: is missing");
+  CHECK(ErrorOf("[[retired]]\nnames = [\"pause\"]\nreason = \"r\"")
+            .starts_with("k.toml:2: retired.names: \"pause\" must begin"));
 }
 
 TEST_CASE("Known failures: the project's own list can be read, and today is a date") {

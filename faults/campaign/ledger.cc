@@ -16,9 +16,11 @@ using nlohmann::json;
 constexpr int kVersion = 1;
 
 void AddCounts(ScenarioSightings& scenario, std::string_view prefix, const std::map<std::string, uint64_t>& counts) {
+  std::string key(prefix);
   for (const auto& [name, count] : counts) {
     if (count == 0) continue;
-    Sightings& sightings = scenario.seen[std::string(prefix) + name];
+    key.replace(prefix.size(), std::string::npos, name);
+    Sightings& sightings = scenario.seen[key];
     sightings.hits += count;
     ++sightings.seeds;
   }
@@ -58,12 +60,18 @@ Ledger FromJson(const json& root) {
   for (const json& night : root.at("nights")) {
     Night& mine = ledger.nights.emplace_back(
         Night{.label = night.at("label").get<std::string>(), .seeds = CountIn(night.at("seeds")), .failures = {}});
+    mine.run = night.value("run", "");
     for (const auto& [signature, count] : night.at("failures").items()) mine.failures[signature] = CountIn(count);
   }
   return ledger;
 }
 
 }  // namespace
+
+void AddToNight(Night& night, const SeedResult& result) {
+  night.seeds += result.finished() ? 1 : 0;
+  if (!result.ok()) ++night.failures[result.signature];
+}
 
 void AddSightings(SightingsByScenario& sightings, const SeedResult& result) {
   if (!result.finished()) return;
@@ -103,8 +111,9 @@ void Ledger::Add(const SightingsByScenario& night, const Night& failures, const 
   for (auto& [name, scenario] : scenarios) {
     std::erase_if(scenario.seen, [&](const auto& entry) { return !existing.contains(entry.first); });
   }
-  const auto same =
-      std::find_if(nights.begin(), nights.end(), [&](const Night& one) { return one.label == failures.label; });
+  const auto same = std::find_if(nights.begin(), nights.end(), [&](const Night& one) {
+    return one.label == failures.label && one.run == failures.run;
+  });
   if (same == nights.end()) {
     nights.push_back(failures);
   } else {
@@ -123,6 +132,7 @@ std::string Ledger::ToJson() const {
   }
   for (const Night& night : nights) {
     root["nights"].push_back({{"label", night.label}, {"seeds", night.seeds}, {"failures", night.failures}});
+    if (!night.run.empty()) root["nights"].back()["run"] = night.run;
   }
   return root.dump(1, ' ', false, json::error_handler_t::replace) + "\n";
 }

@@ -7,7 +7,6 @@
 #include <string_view>
 #include <vector>
 
-#include "faults/campaign/comparison.h"
 #include "faults/campaign/seed_result.h"
 #include "runtime/base/status.h"
 
@@ -29,6 +28,16 @@ using SightingsByScenario = std::map<std::string, ScenarioSightings>;
 
 void AddSightings(SightingsByScenario& sightings, const SeedResult& result);
 
+/// The counts of one campaign.
+struct Night {
+  std::string label;  ///< Date and commit, for people.
+  uint64_t seeds = 0;
+  std::map<std::string, uint64_t> failures;  ///< How often each signature was seen.
+  std::string run = {};                      ///< The name of its file in a history; empty if it has none.
+};
+
+void AddToNight(Night& night, const SeedResult& result);
+
 /// Something that was seen before and should have been seen again.
 struct Silence {
   std::string name;
@@ -47,7 +56,7 @@ struct Ledger {
   /// Names that were expected at least kExpectedMin times in as many seeds of the same scenarios as `night` had, and
   /// not seen once. Names outside of `existing` have left the sources and are no silence.
   std::vector<Silence> Silent(const SightingsByScenario& night, const std::set<std::string>& existing) const;
-  /// Adds a night, or to the night of the same label. Names outside of `existing` are forgotten.
+  /// Adds a night, or to the night of the same label and run. Names outside of `existing` are forgotten.
   void Add(const SightingsByScenario& night, const Night& failures, const std::set<std::string>& existing);
 
   std::string ToJson() const;

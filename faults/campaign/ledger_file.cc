@@ -1,7 +1,6 @@
 #include "faults/campaign/ledger_file.h"
 
-#include <filesystem>
-
+#include "faults/campaign/folders.h"
 #include "faults/capsule/files.h"
 
 namespace orrery::faults {
@@ -13,17 +12,15 @@ constexpr const char* kLockName = "ledger.lock";
 }  // namespace
 
 Result<LedgerFile> LedgerFile::Open(const std::string& folder) {
-  std::error_code error;
-  std::filesystem::create_directories(folder, error);
-  if (error) return SystemError(folder, error.value());
+  ORRERY_RETURN_IF_ERROR(MakeFolder(folder));
   LedgerFile file(folder);
   const Status writable = FileLock::Try(file.PathOf(kLockName)).status();
   if (!writable.ok() && writable.code() != StatusCode::kConflict) return writable;
   return file;
 }
 
-Result<Ledger> LedgerFile::Read() const {
-  const std::string path = PathOf(kLedgerName);
+Result<Ledger> ReadLedger(const std::string& folder) {
+  const std::string path = folder + "/" + kLedgerName;
   const Result<std::string> text = ReadWholeFile(path);
   if (text.code() == StatusCode::kNotFound) return Ledger();
   if (!text.ok()) return text.status();

@@ -7,14 +7,16 @@
 
 namespace orrery::faults {
 
+/// The ledger in `folder`, or an empty one if there is none yet. Writes nothing. kCorruption for a damaged one.
+Result<Ledger> ReadLedger(const std::string& folder);
+
 /// ledger.json in its folder. Campaigns that end at the same time may share it.
 class LedgerFile {
  public:
   /// Makes the folder. Errors: SystemError() of a place where nothing can be written.
   static Result<LedgerFile> Open(const std::string& folder);
 
-  /// An empty one if there is none yet. kCorruption for a damaged one.
-  Result<Ledger> Read() const;
+  Result<Ledger> Read() const { return ReadLedger(folder_); }
   /// Adds to what is there by now, which may be more than what was read. Errors: as Read(), and SystemError().
   Status Add(const SightingsByScenario& night, const Night& failures, const std::set<std::string>& existing) const;
 

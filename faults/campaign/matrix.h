@@ -48,7 +48,7 @@ class FeatureMatrix {
 std::vector<std::string> MatrixFindings(const FeatureMatrix& matrix);
 /// A table of the features and faults that occurred at all, then the findings.
 std::string MatrixText(const FeatureMatrix& matrix);
-/// A section of the HTML report: the whole table, then the findings.
+/// For the HTML report: the whole table, then the findings.
 std::string MatrixHtml(const FeatureMatrix& matrix);
 /// The content of matrix.json, described in docs/simulate/campaigns.md.
 std::string MatrixJson(const FeatureMatrix& matrix);

@@ -114,7 +114,7 @@ std::string MatrixText(const FeatureMatrix& matrix) {
 
 std::string MatrixHtml(const FeatureMatrix& matrix) {
   const MatrixTables& tables = matrix.tables();
-  std::string text = "<h2>Features against faults</h2>\n<table class=\"matrix\">\n<tr><td>runs with both</td>";
+  std::string text = "<table class=\"matrix\">\n<tr><td>runs with both</td>";
   for (const Feature& feature : tables.features) text += fmt::format("<th><span>{}</span></th>", Escape(feature.name));
   for (size_t fault = 0; fault < tables.faults.size(); ++fault) {
     text += fmt::format("</tr>\n<tr><th>{}</th>", Escape(tables.faults[fault]));

@@ -5,6 +5,8 @@
 
 #include <cstdio>
 
+#include "faults/run/count_text.h"
+
 namespace orrery::faults {
 namespace {
 
@@ -15,8 +17,8 @@ constexpr std::chrono::seconds kPlainPeriod{30};
 
 std::string ProgressText(const ProgressState& state) {
   const double rate = state.seconds > 0 ? static_cast<double>(state.seeds) / state.seconds : 0;
-  return fmt::format("{:.0f} s: {} seeds, {} failures, {:.2f} seeds/s, {} running", state.seconds, state.seeds,
-                     state.failures, rate, state.running);
+  return fmt::format("{:.0f} s: {}, {}, {:.2f} seeds/s, {} running", state.seconds, CountText(state.seeds, "seed"),
+                     CountText(state.failures, "failure"), rate, state.running);
 }
 
 ProgressLine::ProgressLine() : terminal_(isatty(STDOUT_FILENO) != 0), next_(Clock::now()) {

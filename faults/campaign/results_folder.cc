@@ -5,36 +5,35 @@
 
 #include <cerrno>
 #include <filesystem>
-#include <map>
+#include <set>
 #include <utility>
+#include <vector>
 
 namespace orrery::faults {
 namespace {
 
-constexpr const char* kResultsName = "results.jsonl";
 constexpr const char* kIdentityName = "campaign.id";
 constexpr const char* kLockName = "campaign.lock";
 
 }  // namespace
 
 Result<ResultsSize> ParseResults(std::string_view text, const std::string& file, const ResultTaker& each) {
-  const auto for_each_line = [&](const std::function<void(SeedResult, uint64_t)>& take) -> Result<ResultsSize> {
-    ResultsSize size;
-    for (size_t end = 0; (end = text.find('\n', size.bytes)) != std::string_view::npos; size.bytes = end + 1) {
-      ++size.lines;
-      Result<SeedResult> result = ParseResultLine(text.substr(size.bytes, end - size.bytes));
-      if (!result.ok()) return result.status().Wrap(file + ":" + std::to_string(size.lines));
-      take(std::move(result).value(), size.lines);
+  std::vector<std::string_view> lines;
+  ResultsSize size;
+  for (size_t end = 0; (end = text.find('\n', size.bytes)) != std::string_view::npos; size.bytes = end + 1) {
+    lines.push_back(text.substr(size.bytes, end - size.bytes));
+  }
+  size.lines = lines.size();
+  std::set<std::pair<std::string, uint64_t>> taken;
+  for (uint64_t line = size.lines; line > 0; --line) {
+    Result<SeedResult> result = ParseResultLine(lines[line - 1]);
+    if (result.ok() && !IsExitCodeOfRun(result->exit_code)) {
+      result = Status(StatusCode::kCorruption, "exit_code: must be 0, or from 10 to 16");
     }
-    return size;
-  };
-  std::map<std::pair<std::string, uint64_t>, uint64_t> standing;
-  ORRERY_RETURN_IF_ERROR(for_each_line([&](const SeedResult& result, uint64_t line) {
-                           standing[{result.scenario, result.seed}] = line;
-                         }).status());
-  return for_each_line([&](SeedResult result, uint64_t line) {
-    if (standing.at({result.scenario, result.seed}) == line) each(std::move(result), line);
-  });
+    if (!result.ok()) return result.status().Wrap(file + ":" + std::to_string(line));
+    if (taken.emplace(result->scenario, result->seed).second) each(std::move(result).value(), line);
+  }
+  return size;
 }
 
 Result<ResultsFolder> ResultsFolder::Open(const std::string& path) {
@@ -61,8 +60,8 @@ Status ResultsFolder::Begin(const std::string& identity, bool resume, const Resu
     if (theirs != identity) {
       return Status(StatusCode::kInvalidArgument,
                     path_ +
-                        " was begun with another build, other scenarios, another first seed or the other choice of "
-                        "--double-run; its results do not add up with new ones");
+                        " was begun with another build, other scenarios, another shard, another first seed or "
+                        "the other choice of --double-run; its results do not add up with new ones");
     }
     ORRERY_ASSIGN_OR_RETURN(size_, ParseResults(*text, results, each));
   }

@@ -20,14 +20,16 @@ struct ResultsSize {
 /// Gets a result and the number of its line, from 1.
 using ResultTaker = std::function<void(SeedResult, uint64_t line)>;
 
-/// Calls `each` with every seed of the results of a campaign. Of several lines for one seed (it was cut off, and run
-/// again by a campaign that was resumed) the last one stands. A last line without its newline was cut by a crash and is
-/// left out. kCorruption "FILE:LINE: ..." for a whole line that is no result.
+/// Calls `each` with every seed of the results of a campaign, from the last line to the first. Of several lines for one
+/// seed (it was cut off, and run again by a campaign that was resumed) the last one stands. A last line without its
+/// newline was cut by a crash and is left out. kCorruption "FILE:LINE: ..." for a whole line that is no result.
 Result<ResultsSize> ParseResults(std::string_view text, const std::string& file, const ResultTaker& each);
 
 /// The folder a campaign writes into: results.jsonl grows line by line, everything else is replaced whole.
 class ResultsFolder {
  public:
+  static constexpr const char* kResultsName = "results.jsonl";
+
   /// Makes the folder. From now on nobody else may: kConflict if another campaign writes there now.
   static Result<ResultsFolder> Open(const std::string& path);
   ResultsFolder(ResultsFolder&& other) noexcept;

@@ -107,7 +107,7 @@ TEST_CASE("Results: of two lines for one seed the last stands, and is told with 
   });
   REQUIRE(size.ok());
   CHECK(size->lines == 3);
-  CHECK(seen == std::vector<std::pair<std::string, uint64_t>>{{"t ok", 2}, {"s ok", 3}});
+  CHECK(seen == std::vector<std::pair<std::string, uint64_t>>{{"s ok", 3}, {"t ok", 2}});
 }
 
 TEST_CASE("Results folder: one campaign at a time writes into it") {

@@ -36,8 +36,8 @@ class Fields {
     std::map<std::string, uint64_t> counts;
     const auto found = object_.find(key);
     if (found == object_.end() || !found->is_object()) return counts;
-    for (const auto& [name, value] : found->items()) {
-      if (value.is_number_unsigned()) counts[name] = value.get<uint64_t>();
+    for (const auto& [name, value] : found->get_ref<const json::object_t&>()) {
+      if (value.is_number_unsigned()) counts.emplace_hint(counts.end(), name, value.get<uint64_t>());
     }
     return counts;
   }
@@ -96,6 +96,9 @@ SeedResult FromObject(const json& object) {
   result.plans = fields.Counts("plans");
   if (object.contains("probes_during_faults")) result.probes_during_faults = fields.Counts("probes_during_faults");
   result.acknowledged_by_workload = AcknowledgedByWorkload(object);
+  if (const auto code = object.find("command_exit_code"); code != object.end() && code->is_number_integer()) {
+    result.command_exit_code = code->get<int>();
+  }
   if (const auto judged = object.find("judged"); judged != object.end() && judged->is_object()) {
     for (const auto& [name, share] : judged->items()) {
       result.judged[name] = {.judged = Fields(share).Count("judged"), .total = Fields(share).Count("total")};
@@ -119,6 +122,11 @@ bool SeedResult::finished() const {
   static constexpr std::string_view kUnfinished[] = {"cpu-limit", "wall-limit",      "out-of-memory", "killed",
                                                      "no-report", "harness-crashed", "not-reproduced"};
   return std::find(std::begin(kUnfinished), std::end(kUnfinished), outcome) == std::end(kUnfinished);
+}
+
+bool IsExitCodeOfRun(int code) {
+  return code == 0 ||
+         (code >= static_cast<int>(sim::ExitCode::kSafety) && code <= static_cast<int>(sim::ExitCode::kNotReproduced));
 }
 
 Result<SeedResult> ParseRunReport(std::string_view text) {

@@ -45,12 +45,16 @@ struct SeedResult {
   std::optional<std::map<std::string, uint64_t>> probes_during_faults;
   std::map<std::string, uint64_t> acknowledged_by_workload;
   std::map<std::string, JudgedShare> judged;  ///< By liveness invariant.
+  std::optional<int> command_exit_code;       ///< Of the user's program under `serve`, if it ended.
 
   bool ok() const { return exit_code == 0; }
   /// False for a seed that has no result: a limit, a kill or a crash of the harness cut it off, or its two runs do not
   /// agree on more than that. It is reported, never counted.
   bool finished() const;
 };
+
+/// Whether a run can end with this sim::ExitCode: 0, or 10 to 16.
+bool IsExitCodeOfRun(int code);
 
 /// The result of a finished run from what `run --json` printed. kCorruption if that is no such object.
 Result<SeedResult> ParseRunReport(std::string_view json);

@@ -10,6 +10,7 @@
 #include "faults/capsule/capsule.h"
 #include "faults/capsule/cause_hint.h"
 #include "faults/capsule/files.h"
+#include "faults/run/count_text.h"
 #include "sim/exit_codes.h"
 
 namespace orrery::faults {
@@ -20,12 +21,6 @@ using Clock = std::chrono::steady_clock;  // lint: allow(clock) the harness meas
 
 constexpr size_t kPerGroup = 2;
 constexpr double kReplaySeconds = 300;
-
-bool CanBeShrunk(const SeedResult& result) {
-  const auto code = static_cast<ExitCode>(result.exit_code);
-  return result.confirmed && result.finished() &&
-         (code == ExitCode::kSafety || code == ExitCode::kLiveness || code == ExitCode::kNodeCrashed);
-}
 
 /// One shrink as a child process; it may stop earlier by itself.
 Result<WorkerResult> RunShrink(const ShrinkStepOptions& options, const SeedResult& result, const std::string& capsule,
@@ -49,6 +44,12 @@ std::string HintOf(const ShrinkStepOptions& options, const std::string& capsule,
 }
 
 }  // namespace
+
+bool CanBeShrunk(const SeedResult& result) {
+  const auto code = static_cast<ExitCode>(result.exit_code);
+  return result.confirmed && result.finished() &&
+         (code == ExitCode::kSafety || code == ExitCode::kLiveness || code == ExitCode::kNodeCrashed);
+}
 
 std::vector<size_t> ChooseForShrinking(const std::vector<SeedResult>& results,
                                        const std::vector<FailureGroup>& groups) {
@@ -78,11 +79,11 @@ std::vector<MinimalRun> ShrinkFailures(const ShrinkStepOptions& options, const s
   for (size_t i = 0; i < chosen.size() && !stop(); ++i) {
     const double left = std::chrono::duration<double>(end - Clock::now()).count();
     if (left <= 1) {
-      say(fmt::format("{} failures are not shrunk: no time is left\n", chosen.size() - i));
+      say(fmt::format("no time is left to shrink {}\n", CountText(chosen.size() - i, "more failure")));
       break;
     }
     const SeedResult& result = results[chosen[i]];
-    const std::string path = options.out + "/" + FileStemOf(result) + ".capsule";
+    const std::string path = options.out + "/" + FileStemOf(result.scenario, result.seed) + kCapsuleEnding;
     const double minutes = left / 60 / static_cast<double>(chosen.size() - i);
     const auto worker = RunShrink(options, result, path, minutes, stop);
     const Result<Capsule> capsule = ReadCapsule(path);
@@ -99,9 +100,9 @@ std::vector<MinimalRun> ShrinkFailures(const ShrinkStepOptions& options, const s
                    .hint = HintOf(options, path, stop),
                    .story = beside.ok() ? *beside : capsule->story,
                    .capsule = path};
-    say(fmt::format("{} seed {} shrunk to {} faults and {} operations{}: {}\n", run.scenario, run.seed,
-                    capsule->faults.size(), capsule->operation_count(), worker.ok() ? "" : " when it was interrupted",
-                    path));
+    say(fmt::format("{} seed {} shrunk to {} and {}{}: {}\n", run.scenario, run.seed,
+                    CountText(capsule->faults.size(), "fault"), CountText(capsule->operation_count(), "operation"),
+                    worker.ok() ? "" : " when it was interrupted", path));
     runs.push_back(std::move(run));
   }
   return runs;

@@ -20,8 +20,11 @@ struct ShrinkStepOptions {
   uint32_t jobs = 1;
 };
 
+/// Whether a capsule can show this failure: a second run confirmed it, and its code is 10, 11 or 12.
+bool CanBeShrunk(const SeedResult& result);
+
 /// Which failures to shrink, in order: the cheapest of each group, gravest group first, then the second cheapest of
-/// each. Only what a replay confirmed and a replay can show: 10, 11 and 12. Indices of results.
+/// each, as far as they can be shrunk. Indices of results.
 std::vector<size_t> ChooseForShrinking(const std::vector<SeedResult>& results, const std::vector<FailureGroup>& groups);
 
 /// Shrinks them one after the other, each within an equal part of the time that is left. `say` gets a line about each;

@@ -25,11 +25,18 @@ SeedResult Failed(uint64_t seed, int exit_code, const std::string& signature, co
           .cpu_seconds = 1};
 }
 
-CampaignSummary Finished(std::vector<SeedResult> results, std::vector<KnownFailure> known = {}) {
+/// A campaign on one machine that ran to its end.
+CampaignSummary Begun(std::vector<SeedResult> results) {
   CampaignSummary summary;
-  summary.label = "2026-11-21 <abc>";
+  summary.setup.label = "2026-11-21 <abc>";
+  summary.shards = {{.ending = ShardEnding::kFinished}};
   summary.today = 20261121;
   for (SeedResult& result : results) AddResult(summary, std::move(result));
+  return summary;
+}
+
+CampaignSummary Finished(std::vector<SeedResult> results, std::vector<KnownFailure> known = {}) {
+  CampaignSummary summary = Begun(std::move(results));
   summary.known = std::move(known);
   FinishSummary(summary, {"probe p", "plan kill"});
   return summary;
@@ -53,23 +60,63 @@ TEST_CASE("Verdict: a known failure is excused until its day; from then on it is
 }
 
 TEST_CASE("Verdict: a canary that passes, a silence, an interruption are not green") {
-  CampaignSummary blind;
-  blind.results = {Passed(1)};
+  CampaignSummary blind = Begun({Passed(1)});
   blind.canaries = {{.result = {.scenario = "canary", .seed = 4, .outcome = "ok"}, .caught = false}};
   FinishSummary(blind, {});
   CHECK(blind.verdict == sim::ExitCode::kHarness);
   REQUIRE(blind.blindness.size() == 1);
   CHECK(blind.blindness[0] == "canary canary seed 4 was not caught: exit 0 ok");
-  CampaignSummary silent;
-  silent.results = {Passed(1)};
-  silent.silent = {{.name = "probe p", .expected = 7.5}};
+  CampaignSummary silent = Begun({Passed(1)});
+  silent.run.silent = {{.name = "probe p", .expected = 7.5}};
   FinishSummary(silent, {});
   CHECK(silent.verdict == sim::ExitCode::kHarness);
-  CampaignSummary interrupted;
-  interrupted.results = {Passed(1)};
-  interrupted.interrupted = true;
+  CampaignSummary interrupted = Begun({Passed(1)});
+  interrupted.shards[0].ending = ShardEnding::kInterrupted;
   FinishSummary(interrupted, {});
   CHECK(interrupted.verdict == sim::ExitCode::kUndecided);
+}
+
+TEST_CASE("Verdict: a scenario without a seed is named by all, and makes only a merge undecided") {
+  for (const SummaryScope scope : {SummaryScope::kPlain, SummaryScope::kShard, SummaryScope::kMerged}) {
+    CampaignSummary summary = Begun({Passed(1)});
+    summary.scope = scope;
+    summary.setup.scenarios = {"s", "idle"};
+    FinishSummary(summary, {});
+    CHECK(summary.run.gaps == std::vector<std::string>{"1 of 2 scenarios had no finished seed: idle."});
+    CHECK(summary.verdict == (scope == SummaryScope::kMerged ? sim::ExitCode::kUndecided : sim::ExitCode::kOk));
+  }
+}
+
+TEST_CASE("Verdict: a failure outranks a missing shard") {
+  CampaignSummary summary = Begun({Failed(1, 11, "a")});
+  summary.scope = SummaryScope::kMerged;
+  summary.setup.shard_count = 3;
+  FinishSummary(summary, {});
+  CHECK(summary.verdict == sim::ExitCode::kLiveness);
+  CHECK(summary.run.gaps == std::vector<std::string>{"2 of 3 shards are missing: number 1, 2."});
+  CHECK_FALSE(summary.run.complete);
+}
+
+TEST_CASE("Verdict: a replay that fails is excused only by the signature that it shows") {
+  const auto verdict = [](const std::string& shown) {
+    CampaignSummary summary = Begun({Passed(1)});
+    summary.known = {{.signature = "a", .reason = "r", .expires = 20270101}};
+    summary.shards[0].replays = {
+        {.signature = "a", .outcome = ReplayOutcome::kFailed, .shown = shown, .exit_code = 12}};
+    FinishSummary(summary, {});
+    return summary.verdict;
+  };
+  CHECK(verdict("a") == sim::ExitCode::kOk);
+  CHECK(verdict("b") == sim::ExitCode::kNodeCrashed);
+}
+
+TEST_CASE("Text: the verdict, the failures and what did not run come first, and the verdict also last") {
+  const std::string text = ToText(Finished({Passed(1), Failed(2, 10, "a\x1b[2J")}));
+  CHECK(text.starts_with("verdict: safety (10)\n"));
+  CHECK(text.ends_with("\nverdict: safety (10)\n"));
+  CHECK(text.find("\nFailures:\n1 x a") < text.find("\nDid not run: nothing."));
+  CHECK(text.find("\nDid not run: nothing.") < text.find("\nscenario "));
+  CHECK(text.find('\x1b') == std::string::npos);
 }
 
 TEST_CASE("Verdict: a workload that never succeeds fails a campaign, but only one of twenty seeds or more") {
@@ -96,7 +143,7 @@ TEST_CASE("Totals: seeds that were cut off are told, not counted") {
   CHECK(totals.without_result == 1);
   CHECK(totals.failures == 1);
   CHECK(totals.SeedsPerCpuMinute() == doctest::Approx(30));
-  CHECK(summary.night.seeds == 2);
+  CHECK(summary.run.SeedsOf() == 2);
   CHECK(summary.never_seen == std::vector<std::string>{"plan kill", "probe p"});
 }
 
@@ -152,6 +199,10 @@ TEST_CASE("Commands: a run, two runs that differ, a shrunk run") {
   CHECK(CommandFor({}, Failed(7, 10, "a"), "") == "orrery-sim run --scenario s --seed 7");
   CHECK(CommandFor({}, Failed(7, 13, "a"), "") == "orrery-sim check-determinism --scenario s --seeds 7..7 --tries 50");
   CHECK(CommandFor({}, Failed(7, 10, "a"), "out/a.toml") == "orrery-sim replay out/a.toml");
+  CHECK(CommandFor({.load_option = "--load m.so "}, Failed(7, 10, "a"), "") ==
+        "orrery-sim --load m.so run --scenario s --seed 7");
+  CHECK(CommandFor({.command = {"sh", "-c", "exit $X"}}, Failed(7, 10, "a"), "") ==
+        "orrery-sim serve --scenario s --seed 7 -- sh -c 'exit $X'");
 }
 
 TEST_CASE("Progress: seeds per second from the beginning") {

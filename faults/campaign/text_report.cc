@@ -1,8 +1,8 @@
 #include <fmt/core.h>
 
-#include <algorithm>
-
+#include "faults/campaign/escape.h"
 #include "faults/campaign/summary.h"
+#include "faults/run/count_text.h"
 
 namespace orrery::faults {
 namespace {
@@ -19,23 +19,45 @@ std::string ScenarioTable(const CampaignSummary& summary) {
   return text;
 }
 
-std::string GroupLines(const CampaignSummary& summary) {
+/// The lines that repeat a failure, besides those of its fresh seeds.
+std::string ReplayLines(const CampaignSummary& summary, const TrackedFailure& failure) {
   std::string text;
-  for (const FailureGroup& group : summary.groups) {
-    const KnownFailure* const excuse = ExcuseOf(summary, group.signature);
-    const std::string standing = excuse != nullptr
-                                     ? "excused until " + DateText(excuse->expires)
-                                     : std::string(NoveltyName(summary.comparison.now.at(group.signature)));
-    text += fmt::format("{} x {} ({})\n", group.seeds.size(), group.signature, standing);
-    for (const FailureKind& kind : group.kinds) {
-      const SeedResult& cheapest = summary.results[kind.seeds.front()];
-      if (!kind.kinds.empty()) text += fmt::format("  {} x {}\n", kind.seeds.size(), kind.kinds);
-      text += fmt::format("  {}\n", CommandFor(summary, cheapest, kind.capsule));
-    }
+  for (const std::string& command : FailedReplayCommands(summary, failure)) text += PlainLines(command, "  ");
+  return text + PlainLines(ReplayScriptLine(summary, failure), "  ");
+}
+
+std::string GroupLines(const CampaignSummary& summary, const FailureGroup& group) {
+  const TrackedFailure& failure = *FindFailure(summary.failures, group.signature);
+  std::string text = PlainLines(fmt::format("{} x {} ({}), id {}", group.seeds.size(), group.signature,
+                                            StandingOf(summary, failure), failure.id));
+  for (const FailureKind& kind : group.kinds) {
+    const SeedResult& cheapest = summary.results[kind.seeds.front()];
+    if (!kind.kinds.empty())
+      text += fmt::format("  {} shrunk to: {}\n", CountText(kind.seeds.size(), "seed"), kind.kinds);
+    text += PlainLines(CommandFor(summary.setup, cheapest, kind.capsule), "  ");
+    if (!kind.recording.empty()) text += PlainLines(CommandFor(summary.setup, cheapest, kind.recording), "  ");
+    if (!kind.output.empty()) text += PlainLines("Its output is in " + kind.output, "  ");
   }
-  for (const Gone& gone : summary.comparison.gone) {
-    text += fmt::format("gone: {} ({:.1f} were expected)\n", gone.signature, gone.expected);
+  return text + ReplayLines(summary, failure);
+}
+
+std::string FailureLines(const CampaignSummary& summary) {
+  std::string text;
+  for (const FailureGroup& group : summary.groups) text += GroupLines(summary, group);
+  for (const TrackedFailure* failure : FailuresWithoutSeeds(summary)) {
+    const bool open = failure->state() == FailureState::kOpen;
+    text += PlainLines(fmt::format("{}: {}{}, id {}", FailureStateName(failure->state()), failure->signature,
+                                   open ? " (" + StandingOf(summary, *failure) + ")" : "", failure->id));
+    text += PlainLines(failure->evidence, "  ") + (open ? ReplayLines(summary, *failure) : "");
   }
+  for (const std::string& reason : summary.blindness) text += PlainLines("RED: " + reason);
+  return text.empty() ? "Failures: none.\n" : "Failures:\n" + text;
+}
+
+std::string GapLines(const CampaignSummary& summary) {
+  std::string text = summary.run.gaps.empty() ? "Did not run: nothing.\n" : "Did not run:\n";
+  for (const std::string& gap : summary.run.gaps) text += PlainLines(gap, "  ");
+  for (const std::string& note : summary.notes) text += PlainLines("Note: " + note);
   return text;
 }
 
@@ -48,31 +70,24 @@ std::string Names(const CampaignSummary& summary, const std::string& prefix, std
     ++count;
   }
   if (count == 0) return {};
-  return fmt::format("{}: {}{}\n", title, count, count <= kNamedMax ? " -" + names : " (the report names them)");
+  return fmt::format("{}: {}{}\n", title, count, count <= kNamedMax ? " -" + names : " (report.html names them)");
 }
 
 }  // namespace
 
 std::string ToText(const CampaignSummary& summary) {
-  uint64_t caught = 0;
-  for (const CanaryRun& canary : summary.canaries) caught += canary.caught ? 1 : 0;
-  std::string text = ScenarioTable(summary);
-  text += fmt::format("{} seeds in {:.1f} s with {} jobs: {:.2f} seeds/s{}{}\n", summary.seeds_of_this_part,
-                      summary.wall_seconds, summary.jobs,
-                      static_cast<double>(summary.seeds_of_this_part) / std::max(summary.wall_seconds, 1e-9),
-                      summary.stopped.empty() ? "" : "; ", summary.stopped);
+  const std::string verdict =
+      fmt::format("verdict: {} ({})\n", sim::ExitCodeName(summary.verdict), static_cast<int>(summary.verdict));
+  std::string text = fmt::format("{}{}\n{}\n{}\n{}\n", verdict, VerdictSentence(summary.verdict),
+                                 PlainLines(ExtentSentence(summary)), FailureLines(summary), GapLines(summary));
+  text += ScenarioTable(summary) + ThroughputText(summary) + "\n";
   if (const std::string shares = ToString(summary.judged); !shares.empty()) text += shares + "\n";
-  text += MatrixText(summary.matrix);
-  text += GroupLines(summary);
+  if (!summary.canaries.empty()) text += CanariesText(summary) + "\n";
+  if (summary.setup.command.empty()) text += MatrixText(summary.matrix);
   text += Names(summary, "probe ", "probes never hit");
   text += Names(summary, "plan ", "faults never started");
   text += Names(summary, "fault ", "faults that never happened");
-  if (!summary.canaries.empty()) {
-    text += fmt::format("canaries: {} of {} caught\n", caught, summary.canaries.size());
-  }
-  for (const std::string& reason : summary.blindness) text += "RED: " + reason + "\n";
-  text += fmt::format("verdict: {} ({})\n", sim::ExitCodeName(summary.verdict), static_cast<int>(summary.verdict));
-  return text;
+  return text + verdict;  // Again for a terminal, and for scripts that read the last line.
 }
 
 }  // namespace orrery::faults

@@ -1,7 +1,6 @@
 #include "faults/campaign/verify_fix.h"
 
 #include <fmt/core.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cmath>
@@ -10,6 +9,7 @@
 #include "faults/campaign/classify.h"
 #include "faults/campaign/progress.h"
 #include "faults/capsule/capsule.h"
+#include "faults/capsule/scratch_folder.h"
 #include "faults/process/interrupt.h"
 #include "faults/shrink/capsule_edit.h"
 
@@ -20,36 +20,13 @@ using sim::ExitCode;
 
 constexpr std::chrono::milliseconds kPatience{250};
 
-/// A folder for one file per salt under way, removed with it.
-class Drafts {
- public:
-  Drafts() : path_(std::filesystem::temp_directory_path() / fmt::format("orrery-verify-fix-{}", getpid())) {
-    std::error_code ignored;
-    std::filesystem::create_directories(path_, ignored);
-  }
-  ~Drafts() {
-    std::error_code ignored;
-    std::filesystem::remove_all(path_, ignored);
-  }
-  Drafts(const Drafts&) = delete;
-  Drafts& operator=(const Drafts&) = delete;
-
-  void Remove(uint64_t salt) const {
-    std::error_code ignored;
-    std::filesystem::remove(PathOf(salt), ignored);
-  }
-  std::string PathOf(uint64_t salt) const { return (path_ / fmt::format("{}.toml", salt)).string(); }
-
- private:
-  std::filesystem::path path_;
-};
-
 class Verification {
  public:
   Verification(const VerifyFixOptions& options, Capsule capsule)
       : options_(options), capsule_(std::move(capsule)), limits_{.cpu_seconds = options.cpu_limit} {}
 
   Status Run() {
+    ORRERY_RETURN_IF_ERROR(drafts_.status());
     // Each salt on both programs, side by side: what the machine does meanwhile meets both alike.
     for (uint64_t next = 0; (next < 2 * options_.salts || pool_.running() > 0) && !watch_.interrupted();) {
       if (next < 2 * options_.salts && pool_.running() < options_.jobs) {
@@ -75,8 +52,10 @@ class Verification {
   ExitCode Verdict() const { return JudgeFix(before_, after_); }
 
  private:
+  std::string DraftOf(uint64_t salt) const { return fmt::format("{}/{}.toml", drafts_.path(), salt); }
+
   Status Begin(uint64_t salt, bool is_after) {
-    const std::string path = drafts_.PathOf(salt);
+    const std::string path = DraftOf(salt);
     if (!is_after) ORRERY_RETURN_IF_ERROR(WriteCapsule(WithSaltsMoved(capsule_, salt), path));
     const std::string& program = is_after ? options_.after : options_.before;
     ORRERY_ASSIGN_OR_RETURN(const WorkerPool::Ticket ticket,
@@ -90,14 +69,11 @@ class Verification {
     under_way_.erase(ticket);
     SaltTally& tally = run.is_after ? after_ : before_;
     if (++ended_[run.salt] == 2) {
-      drafts_.Remove(run.salt);
+      std::error_code ignored;
+      std::filesystem::remove(DraftOf(run.salt), ignored);
       ended_.erase(run.salt);
     }
-    // A replay that does not show what it promised ends with a code of its own: its report says what it showed.
-    Result<SeedResult> report = ParseRunReport(LastLine(worker.output));
-    const bool told = report.ok() && worker.signal == 0 && !report->signature.empty();
-    SeedResult result = told ? *std::move(report) : Classify(capsule_.scenario, capsule_.choices.seed, worker, limits_);
-    if (result.words.empty()) result.words = worker.errors;  // Where a crash speaks.
+    const SeedResult result = ClassifyReplay(capsule_.scenario, capsule_.choices.seed, worker, limits_);
     if (!result.finished()) {
       if (tally.cut_off++ == 0) tally.cut_off_words = result.outcome + ": " + result.words;
       return;
@@ -125,7 +101,7 @@ class Verification {
   const VerifyFixOptions& options_;
   Capsule capsule_;
   WorkerLimits limits_;
-  Drafts drafts_;
+  ScratchFolder drafts_;  ///< A file for each salt under way.
   InterruptWatch watch_;
   ProgressLine progress_;
   WorkerPool pool_;

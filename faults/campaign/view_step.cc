@@ -2,47 +2,74 @@
 
 #include <fmt/core.h>
 
+#include <filesystem>
+
 #include "faults/campaign/follow_up.h"
+#include "faults/campaign/shrink_step.h"
 
 namespace orrery::faults {
 namespace {
 
-/// Each page costs a traced run, and one fault in the product can have hundreds of signatures.
-constexpr size_t kPagesMax = 12;
+/// Each file costs a slow run, and one fault in the product can have hundreds of signatures.
+constexpr size_t kFilesMax = 12;
 
-Status RunView(const std::string& program, const CampaignOptions& options, const SeedResult& result,
-               const std::string& capsule, const std::string& path, const std::function<bool()>& stop) {
-  std::vector<std::string> command = {program, "view", "--out", path};
-  if (capsule.empty()) {
-    command.insert(command.end(), {"--scenario", result.scenario, "--scenarios-dir", options.scenario_folder, "--seed",
-                                   std::to_string(result.seed)});
+/// Runs orrery-sim with `words` on the file `input`, or on the result's seed if that is empty.
+Status RunOnceMore(const SeedRunnerOptions& options, std::vector<std::string> words, const SeedResult& result,
+                   const std::string& input, int exit_code, const std::function<bool()>& stop) {
+  words.insert(words.begin(), options.program);
+  if (input.empty()) {
+    words.insert(words.end(), {"--scenario", result.scenario, "--scenarios-dir", options.scenario_folder, "--seed",
+                               std::to_string(result.seed)});
   } else {
-    command.push_back(capsule);
+    words.push_back(input);
   }
   WorkerLimits limits = options.limits;
   limits.cpu_seconds *= 3;  // A traced run is slower than the one that kept to the limits.
   limits.wall_seconds *= 3;
-  ORRERY_ASSIGN_OR_RETURN(const WorkerResult worker, RunChild(command, limits, stop));
-  if (worker.signal != 0) return Status(StatusCode::kIoError, fmt::format("view ended by signal {}", worker.signal));
-  return worker.exit_code == 0 ? Status::Ok() : Status(StatusCode::kIoError, worker.errors);
+  ORRERY_ASSIGN_OR_RETURN(const WorkerResult worker, RunChild(words, limits, stop));
+  if (worker.signal != 0) return Status(StatusCode::kIoError, fmt::format("ended by signal {}", worker.signal));
+  if (worker.exit_code == exit_code) return Status::Ok();
+  return Status(StatusCode::kIoError, fmt::format("exit {} {}", worker.exit_code, worker.errors));
+}
+
+std::string PathStemOf(const SeedRunnerOptions& options, const SeedResult& result) {
+  return options.folder + "/" + FileStemOf(result.scenario, result.seed);
 }
 
 }  // namespace
 
-void WriteFailurePages(const std::string& program, const CampaignOptions& options, CampaignSummary& summary,
-                       const std::function<void(const std::string&)>& say, const std::function<bool()>& stop) {
+void WriteFailurePages(const SeedRunnerOptions& options, const std::vector<SeedResult>& results,
+                       const std::vector<FailureGroup>& groups, const std::function<void(const std::string&)>& say,
+                       const std::function<bool()>& stop) {
   size_t tried = 0;
-  for (FailureGroup& group : summary.groups) {
-    for (FailureKind& kind : group.kinds) {
-      const SeedResult& cheapest = summary.results[kind.seeds.front()];
-      if (!cheapest.finished() || stop() || ++tried > kPagesMax) continue;
-      const std::string page = FileStemOf(cheapest) + ".html";
-      const std::string path = options.out + "/" + page;
-      const Status status = RunView(program, options, cheapest, kind.capsule, path, stop);
-      if (status.ok()) kind.page = page;
+  for (const FailureGroup& group : groups) {
+    for (const FailureKind& kind : group.kinds) {
+      const SeedResult& cheapest = results[kind.seeds.front()];
+      if (!cheapest.finished() || stop() || ++tried > kFilesMax) continue;
+      const std::string stem = PathStemOf(options, cheapest);
+      const std::string path = stem + kPageEnding;
+      const std::string input = options.command.empty() ? kind.capsule : stem + kRecordingEnding;
+      const Status status = RunOnceMore(options, {"view", "--out", path}, cheapest, input, 0, stop);
       say(fmt::format("{} seed {} {}\n", cheapest.scenario, cheapest.seed,
                       status.ok() ? "is shown in " + path : "has no page: " + status.ToString()));
     }
+  }
+}
+
+void WriteWholeCapsules(const SeedRunnerOptions& options, const std::vector<SeedResult>& results,
+                        const std::vector<FailureGroup>& groups, const std::function<void(const std::string&)>& say,
+                        const std::function<bool()>& stop) {
+  size_t tried = 0;
+  for (const FailureGroup& group : groups) {
+    const SeedResult& cheapest = results[group.seeds.front()];
+    const bool shrunk = !group.kinds.front().capsule.empty();
+    if (shrunk || !CanBeShrunk(cheapest) || stop() || ++tried > kFilesMax) continue;
+    const std::string path = PathStemOf(options, cheapest) + kWholeCapsuleEnding;
+    const Status status = RunOnceMore(options, {"run", "--capsule", path}, cheapest, "", cheapest.exit_code, stop);
+    if (status.ok()) continue;
+    std::error_code ignored;
+    std::filesystem::remove(path, ignored);
+    say(fmt::format("{} seed {} has no capsule: {}\n", cheapest.scenario, cheapest.seed, status.ToString()));
   }
 }
 

@@ -2,16 +2,24 @@
 
 #include <functional>
 #include <string>
+#include <vector>
 
-#include "faults/campaign/campaign.h"
-#include "faults/campaign/summary.h"
+#include "faults/campaign/groups.h"
+#include "faults/campaign/seed_runner.h"
 
+// What is made of a failure by running it once more. Both steps write into `options.folder`, and take the first dozen
+// of `groups`, which are those of `results`. `say` gets lines for the user; `stop` is asked often. They block.
 namespace orrery::faults {
 
-/// Runs `program view` for each kind of failure, on its shrunk capsule or else its cheapest seed, and sets its `page`.
-/// Pages go to `options.out`. Seeds that were cut off get none, nor do kinds after the first dozen. `say` gets a line
-/// about each page or why there is none; `stop` is asked often. Blocks.
-void WriteFailurePages(const std::string& program, const CampaignOptions& options, CampaignSummary& summary,
-                       const std::function<void(const std::string&)>& say, const std::function<bool()>& stop);
+/// Runs `view` for each kind of failure, on its shrunk capsule, its recording or else its cheapest seed. Seeds that
+/// were cut off get no page.
+void WriteFailurePages(const SeedRunnerOptions& options, const std::vector<SeedResult>& results,
+                       const std::vector<FailureGroup>& groups, const std::function<void(const std::string&)>& say,
+                       const std::function<bool()>& stop);
+
+/// Records the cheapest seed of each group of which nothing was shrunk, if a capsule can show its failure.
+void WriteWholeCapsules(const SeedRunnerOptions& options, const std::vector<SeedResult>& results,
+                        const std::vector<FailureGroup>& groups, const std::function<void(const std::string&)>& say,
+                        const std::function<bool()>& stop);
 
 }  // namespace orrery::faults

@@ -195,6 +195,7 @@ int main(int argc, char** argv) {
   orrery::faults::AddList(app, action);
   orrery::faults::AddDeterminism(app, action);
   orrery::faults::AddCampaign(app, orrery::faults::DefaultScenarioFolder(), action);
+  orrery::faults::AddMerge(app, action);
   orrery::faults::AddVerifyFix(app, action);
   orrery::faults::AddMutants(app, orrery::faults::DefaultScenarioFolder(), action);
   orrery::faults::AddShrink(app, orrery::faults::DefaultScenarioFolder(), action);

@@ -1,0 +1,96 @@
+#include "faults/campaign/campaign_setup.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <filesystem>
+#include <vector>
+
+#include "faults/campaign/known_failures.h"
+#include "faults/capsule/capsule.h"
+#include "faults/capsule/files.h"
+#include "faults/module/module.h"
+#include "faults/scenario/scenario.h"
+#include "runtime/base/random.h"
+
+namespace orrery::faults {
+namespace {
+
+/// A short name of the sources this program is made of.
+std::string ThisCommit() {
+  const BuildId build = ThisBuild();
+  return build.commit.substr(0, 12) + (build.patch.empty() ? "" : "+changes");
+}
+
+std::string RandomRunName() {
+  const auto now = std::chrono::system_clock::now();  // lint: allow(clock) no two campaigns shall have the same seeds
+  const uint64_t word =
+      HashCombine(static_cast<uint64_t>(now.time_since_epoch().count()), static_cast<uint64_t>(getpid()));
+  return fmt::format("{}-{:08x}", Today(), word >> 32);
+}
+
+Status NameRun(const CampaignOptions& options, CampaignSetup& setup) {
+  setup.run = options.run.empty() ? RandomRunName() : options.run;
+  setup.label = DateText(Today()) + " " + (options.label.empty() ? ThisCommit() : options.label);
+  setup.seeds = {.first = options.repeats_seeds() ? 1 : FirstSeedOfRun(setup.run), .count = options.seeds};
+  if (options.resume) {
+    const Result<ShardRecord> begun = ReadShardRecord(options.out);
+    if (!begun.ok() && begun.code() != StatusCode::kNotFound) return begun.status();
+    if (begun.ok()) setup.label = begun->setup.label;
+    if (begun.ok() && options.run.empty()) {
+      setup.run = begun->setup.run;
+      setup.seeds.first = begun->setup.seeds.first;
+    }
+  }
+  setup.seeds.first = options.first_seed.value_or(setup.seeds.first);
+  if (options.seeds == 0 || setup.seeds.first <= UINT64_MAX - (options.seeds - 1)) return Status::Ok();
+  return {StatusCode::kInvalidArgument, "--first-seed and --seeds: seeds end at 18446744073709551615"};
+}
+
+}  // namespace
+
+Result<std::string> ScenarioHashes(const CampaignOptions& options) {
+  std::string text;
+  std::vector<std::string> scenarios = options.canaries;
+  for (const ScenarioShare& share : options.shares) scenarios.push_back(share.scenario);
+  for (const std::string& name : scenarios) {
+    const std::filesystem::path path = ScenarioPath(name, options.scenario_folder);
+    ORRERY_ASSIGN_OR_RETURN(std::string content, ReadWholeFile(path.string()));
+    const Result<Scenario> scenario = LoadScenario(name, options.scenario_folder);
+    if (scenario.ok()) content += scenario->config_text;
+    if (scenario.ok() && scenario->generation && !scenario->generation->from.empty()) {
+      ORRERY_ASSIGN_OR_RETURN(const std::string pool,
+                              ReadWholeFile(ScenarioPath(scenario->generation->from, path.parent_path().string())));
+      content += pool;
+    }
+    text += fmt::format("scenario {} {:016x}\n", name, Hash64(content));
+  }
+  return text;
+}
+
+Result<CampaignSetup> ChooseSetup(const CampaignOptions& options) {
+  CampaignSetup setup{.build = ThisBuild(),
+                      .command = options.command,
+                      .double_run_every = options.double_run_every,
+                      .shard_count = options.shard.value_or(ShardNumber()).count,
+                      .load_option = LoadOption(),
+                      .folder_option = options.folder_option};
+  ORRERY_RETURN_IF_ERROR(NameRun(options, setup));
+  ORRERY_ASSIGN_OR_RETURN(const std::string binary, ReadWholeFile(OwnProgram()));
+  setup.program = fmt::format("{:016x}", Hash64(binary));
+  ORRERY_ASSIGN_OR_RETURN(setup.scenario_hashes, ScenarioHashes(options));
+  for (const ScenarioShare& share : options.shares) {
+    setup.scenarios.push_back(share.scenario);
+    setup.mix += fmt::format("{}{}:{}", setup.mix.empty() ? "" : ", ", share.scenario, share.weight);
+  }
+  return setup;
+}
+
+std::string IdentityOf(const CampaignSetup& setup, ShardNumber shard) {
+  return fmt::format("program {} {}\nshard {}/{}\nfirst seed {}\ndouble run {}\ncommand {}\n{}", setup.program,
+                     setup.build.modules, shard.index, shard.count, SeedsOfShard(setup.seeds, shard).first,
+                     setup.double_run_every, fmt::join(setup.command, " "), setup.scenario_hashes);
+}
+
+}  // namespace orrery::faults

@@ -1,0 +1,17 @@
+#pragma once
+
+#include <nlohmann/json.hpp>
+#include <vector>
+
+#include "faults/campaign/json_reader.h"
+#include "faults/campaign/run_record.h"
+
+// The parts of a run's record that other files contain too.
+namespace orrery::faults {
+
+nlohmann::json ExampleJson(const FailureExample& example);
+nlohmann::json ReplaysJson(const std::vector<ExampleReplay>& replays);
+/// Reads the key "replays" of `parent`.
+std::vector<ExampleReplay> ReadReplays(JsonReader& parent);
+
+}  // namespace orrery::faults
