@@ -2,7 +2,8 @@
 
 install(DIRECTORY monitoring DESTINATION share/orrery)
 install(FILES debian/cluster.toml DESTINATION share/orrery/examples)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples/ DESTINATION share/orrery/examples PATTERN check.cmake EXCLUDE)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples/ DESTINATION share/orrery/examples PATTERN check.cmake EXCLUDE
+  PATTERN target EXCLUDE)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/ DESTINATION share/doc/orrery)
 install(FILES ${PROJECT_SOURCE_DIR}/CHANGELOG.md DESTINATION share/doc/orrery)
 install(FILES debian/copyright DESTINATION share/doc/orrery)

@@ -8,6 +8,14 @@ foreach(language IN ITEMS go python)
   set_tests_properties(clients_${language} PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77)
 endforeach()
 
+# The programs of docs/use/first-program.md. ci/nightly runs the one in Rust.
+foreach(language IN ITEMS go python)
+  add_test(NAME clients_example_${language}
+           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py $<TARGET_FILE:orrery>
+             ${CMAKE_BINARY_DIR}/clients ${language})
+  set_tests_properties(clients_example_${language} PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77 LABELS outside)
+endforeach()
+
 add_test(NAME clients_redis_tools
          COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/redis_tools_test.py $<TARGET_FILE:orrery>)
 set_tests_properties(clients_redis_tools PROPERTIES TIMEOUT 300)

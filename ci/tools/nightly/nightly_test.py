@@ -104,7 +104,7 @@ class Parts(Folder):
                               if stages.tests_passed_on(name)], ["good"])
 
     def test_the_idle_client_waits_beside_the_others_and_its_failure_counts(self):
-        for code, others in ((None, 7), (1, 0)):
+        for code, others in ((None, 8), (1, 0)):
             steps = mock.Mock()
             steps.begin.return_value.poll.return_value = code
             steps.verdict.side_effect = Failure("idle")

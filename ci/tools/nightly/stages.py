@@ -157,6 +157,7 @@ def clients(seconds: float, seed: int) -> str:
     folder, orrery, made = ROOT / "tests" / "clients", program("orrery"), BUILD / "clients"
     commands: dict[str, list[object]] = {
         **{language: [folder / "clients_test.py", orrery, made, language] for language in CLIENTS},
+        "rust-example": [folder / "examples_test.py", orrery, made, "rust"],
         **{name: [folder / f"{name}_test.py", orrery, made] for name in REDIS_CLIENTS},
         "redis_differential": [folder / "redis_differential" / "differential_test.py", orrery, "--seed", seed,
                                "--rounds", min(1000, int(seconds))],
