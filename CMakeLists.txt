@@ -1,6 +1,11 @@
 cmake_minimum_required(VERSION 3.25)
 project(orrery VERSION 0.4.0 LANGUAGES C CXX)
 
+if(NOT PROJECT_IS_TOP_LEVEL)
+  include(cmake/subproject.cmake)
+  return()
+endif()
+
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
@@ -28,3 +33,4 @@ foreach(folder IN ITEMS
 endforeach()
 
 orrery_finish_targets()
+export(TARGETS orrery_package orrery_client_package NAMESPACE Orrery:: FILE libraries.cmake)  # For cmake/subproject.cmake.

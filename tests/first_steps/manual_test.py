@@ -1,4 +1,4 @@
-"""Building, installing and the tutorials work as the manual says: manual_test.py BUILD [Targets | Steps | Tutorials]"""
+"""Building, installing and the tutorials work as the manual says: manual_test.py BUILD [Targets | Steps | Fetching | Tutorials]"""
 import os
 import pathlib
 import re
@@ -7,7 +7,7 @@ import sys
 import tempfile
 import unittest
 
-from common import ROOT, Failure, must
+from common import ROOT, Failure, capture, must
 from manual import pages, tutorial
 
 BUILD = pathlib.Path(sys.argv[1])
@@ -16,6 +16,10 @@ BUILD = pathlib.Path(sys.argv[1])
 def shell_blocks(page, heading):
     section = (ROOT / "docs" / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     return [code for _, code in pages.blocks(section, "sh")]
+
+
+def copy_sources(target):
+    shutil.copytree(ROOT, target, symlinks=True, ignore=lambda place, names: ["build", ".git"] if place == str(ROOT) else [])
 
 
 (QUICK_START,) = shell_blocks("start/quick-start.md", "Build")
@@ -43,8 +47,7 @@ class Steps(unittest.TestCase):
     def test_the_commands_install_programs_that_run_and_make_a_package(self):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="orrery_manual_")))
         sources, prefix = folder / "orrery", folder / "prefix"
-        shutil.copytree(ROOT, sources, symlinks=True,
-                        ignore=lambda place, names: ["build", ".git"] if place == str(ROOT) else [])
+        copy_sources(sources)
         # The test installs into a folder of its own, and leaves the system's packages as they are.
         script = (INSTALL.replace("sudo ", "").replace("/usr/local", str(prefix))
                   + PACKAGE.replace("sudo apt install", "dpkg-deb --info"))
@@ -55,6 +58,35 @@ class Steps(unittest.TestCase):
         self.assertRegex(must([prefix / "bin" / "orrery", "--version"], "orrery"), r"^orrery .*, data format \d+\)$")
         must([prefix / "bin" / "orrery-sim", "run", "--scenario", "quiet", "--seed", 1], "orrery-sim", cwd=folder)
         self.assertEqual(len(list(prefix.glob("lib*/**/liborrery*.so"))), 2)
+
+
+class Fetching(unittest.TestCase):
+    """Builds the two C++ examples with the manual's lines for CMake. The compiler cache makes that quick, as above."""
+
+    def test_a_project_takes_both_libraries_from_a_git_url(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="orrery_fetching_")))
+        copy_sources(folder / "orrery")
+        for words in ("init -q -b main", "add -A", "-c user.name=test -c user.email=test@example.invalid commit -qm sources"):
+            must(["git", *words.split()], "git", cwd=folder / "orrery")
+        (lines,) = (code for _, code in pages.blocks((ROOT / "docs/use/cpp-client.md").read_text(), "cmake")
+                    if "FetchContent" in code)
+        (folder / "app").mkdir()
+        (folder / "app" / "CMakeLists.txt").write_text(f"""
+            cmake_minimum_required(VERSION 3.25)
+            project(app LANGUAGES CXX)
+            add_executable(app {ROOT}/examples/cluster/tickets.cc)
+            {lines.replace("URL", (folder / "orrery").as_uri()).replace("COMMIT", "main")}
+            add_executable(ledger {ROOT}/examples/embedded/ledger.cc)
+            target_link_libraries(ledger Orrery::orrery)
+            add_custom_target(benchmarks)  # Orrery's own build has a target of this name.
+            """)
+        must(["cmake", "-S", "app", "-B", "made", "-G", "Ninja"], "configuring", cwd=folder)
+        self.assertIn("CMAKE_BUILD_TYPE:STRING=\n", (folder / "made" / "CMakeCache.txt").read_text())
+        must(["cmake", "--build", "made"], "building", cwd=folder)
+        ledger = [folder / "made" / "ledger", folder / "data"]
+        must([*ledger, "deposit", "alice", 100], "ledger")
+        self.assertEqual(must([*ledger, "list"], "ledger"), "alice 100\n")
+        self.assertIn("stores is empty", capture([folder / "made" / "app", 7]).errors)
 
 
 class Tutorials(unittest.TestCase):
@@ -72,6 +104,11 @@ class Tutorials(unittest.TestCase):
         self.assertIn("cluster ok", served)
         self.assertNotIn("Errno 2]", served)
         self.assertNotIn("Traceback", served)
+
+    def test_the_first_programs_are_those_that_the_tests_of_clients_run(self):
+        shown = dict(pages.blocks((ROOT / "docs" / "use" / "first-program.md").read_text(), "python", "go", "rust"))
+        files = {"python": "python/deposit.py", "go": "go/deposit.go", "rust": "rust/src/main.rs"}
+        self.assertEqual(shown, {language: (ROOT / "examples" / name).read_text() for language, name in files.items()})
 
     def test_a_wrong_example_is_noticed(self):
         for page, complaint in (("```sh\norrery-sim list --al\ntrue\n```", "`orrery-sim list --al` exited with 1"),
