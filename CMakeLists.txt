@@ -33,4 +33,4 @@ foreach(folder IN ITEMS
 endforeach()
 
 orrery_finish_targets()
-export(TARGETS orrery_package orrery_client_package NAMESPACE Orrery:: FILE libraries.cmake)  # For cmake/subproject.cmake.
+export(EXPORT Orrery NAMESPACE Orrery:: FILE libraries.cmake)  # For cmake/subproject.cmake.

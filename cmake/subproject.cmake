@@ -1,4 +1,4 @@
-# What a project gets that adds Orrery with FetchContent or add_subdirectory: the targets Orrery::orrery and Orrery::client.
+# What a project gets that adds Orrery with FetchContent or add_subdirectory: the targets that find_package(Orrery) defines.
 #
 # The libraries come from Orrery's own release build, in build/release below its sources. So they are those of the package, and
 # neither project sees the other's flags, targets or tests.
@@ -13,12 +13,15 @@ set(build ${PROJECT_SOURCE_DIR}/build/release)
 include(${build}/libraries.cmake)
 
 set(files "")
-foreach(library IN ITEMS Orrery::orrery Orrery::client)
+get_property(libraries DIRECTORY PROPERTY IMPORTED_TARGETS)
+foreach(library IN LISTS libraries)
   set_property(TARGET ${library} PROPERTY IMPORTED_GLOBAL ON)
   target_include_directories(${library} INTERFACE ${build}/embedded/include)
-  add_dependencies(${library} orrery_libraries)
   get_property(file TARGET ${library} PROPERTY IMPORTED_LOCATION_RELEASE)
-  list(APPEND files ${file})
+  if(file)  # Orrery::simulation is only a header.
+    add_dependencies(${library} orrery_libraries)
+    list(APPEND files ${file})
+  endif()
 endforeach()
 
 # One target for both, because two builds must not run in one folder at once.
