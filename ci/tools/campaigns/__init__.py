@@ -1,0 +1,1 @@
+"""Campaigns on the runners of GitHub: their budget, their history on a branch, and their issues."""
