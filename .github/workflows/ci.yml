@@ -7,6 +7,11 @@ on:
 permissions:
   contents: read
 
+# A newer push cancels the run of an older one. On the default branch it waits instead, so that the caches are saved.
+concurrency:
+  group: ci-${{ github.ref }}
+  cancel-in-progress: ${{ github.ref != format('refs/heads/{0}', github.event.repository.default_branch) }}
+
 jobs:
   test:
     name: ${{ matrix.command }} on Debian ${{ matrix.debian }}

@@ -1,3 +1,4 @@
+# The long checks other than campaigns, which campaign.yml runs. docs/internals/nightly.md describes both.
 name: nightly
 
 on:
@@ -6,36 +7,41 @@ on:
   workflow_dispatch:
     inputs:
       minutes:
-        description: minutes for each job instead of its own, building included; at most 330
+        description: the budget of a whole night, instead of the variable NIGHT_MINUTES
         default: ""
 
 permissions:
   contents: read
 
+concurrency: nightly-${{ github.ref }}
+
 jobs:
+  plan:
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    outputs:
+      jobs: ${{ steps.budget.outputs.jobs }}
+    steps:
+      - uses: actions/checkout@v4
+      - id: budget
+        run: ./ci/budget "$MINUTES" | tee -a "$GITHUB_STEP_SUMMARY"
+        shell: bash  # With pipefail.
+        env:
+          MINUTES: ${{ inputs.minutes || vars.NIGHT_MINUTES }}
+
   nightly:
     name: ${{ matrix.name }} on Debian ${{ matrix.debian }}
+    needs: plan
+    if: needs.plan.outputs.jobs != '[]'
     strategy:
       fail-fast: false
       matrix:
-        include:  # Every stage of ci/nightly is in one job on Debian 12. The minutes allow for building with an empty cache.
-          - {debian: 12, name: processes, stages: "tests,clients,upgrade,soak", minutes: 240}
-          - {debian: 12, name: analyzer, stages: analyzer, minutes: 330}
-          - {debian: 12, name: searches, stages: "models,checkers,explorer", minutes: 90}
-          - {debian: 12, name: benchmarks, stages: benchmarks, minutes: 90}
-          - {debian: 12, name: sanitizers, stages: sanitizers, minutes: 180}
-          - {debian: 12, name: mutants, stages: "regressions,mutants,shrinking", minutes: 180}
-          - {debian: 12, name: mutation, stages: mutation, minutes: 90}
-          - {debian: 12, name: scale, stages: scale, minutes: 240}
-          - {debian: 12, name: coverage, stages: coverage, minutes: 75}
-          - {debian: 12, name: fuzzing, stages: fuzzing, minutes: 90}
-          - {debian: 12, name: campaign, stages: campaign, minutes: 150}
-          - {debian: 13, name: soak, stages: soak, minutes: 60}
-          - {debian: 13, name: campaign, stages: campaign, minutes: 150}
+        include: ${{ fromJSON(needs.plan.outputs.jobs) }}
     runs-on: ubuntu-latest
     container:
       image: debian:${{ matrix.debian }}
-      options: --init  # Reaps the processes that tests kill.
+      # --init reaps the processes that tests kill. Kubernetes needs namespaces of its own.
+      options: --init ${{ matrix.name == 'kubernetes' && '--privileged' || '' }}
     timeout-minutes: 360
     env:
       JOB: nightly-${{ matrix.name }}-debian${{ matrix.debian }}
@@ -45,15 +51,12 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0  # ci/lint tells added files from older ones by the history, and ci/upgrade builds releases.
-      - name: the record of stages and the campaign's ledger from earlier nights
+      - name: the record of stages from earlier nights
         uses: actions/cache/restore@v4
         with:
           path: build/ledger
           key: ledger-${{ env.JOB }}.${{ github.run_id }}
-          # The second key finds a campaign's ledger that was saved before each job had a key of its own.
-          restore-keys: |
-            ledger-${{ env.JOB }}.
-            ledger-debian${{ matrix.debian }}.
+          restore-keys: ledger-${{ env.JOB }}.
       - uses: ./.github/actions/set-up
         with:
           cache: ${{ env.JOB }}
@@ -65,13 +68,13 @@ jobs:
         run: .github/as-user ./ci/nightly "$MINUTES" --only "$STAGES"
         timeout-minutes: 340  # Less than the job's, so that the caches and the report are saved.
         env:
-          MINUTES: ${{ inputs.minutes || matrix.minutes }}
+          MINUTES: ${{ matrix.minutes }}
           STAGES: ${{ matrix.stages }}
       - if: always()
         uses: ./.github/actions/save-caches
         with:
           cache: ${{ env.JOB }}
-      - name: keep the record and the ledger, after failed nights too
+      - name: keep the record, after failed nights too
         if: always()
         uses: actions/cache/save@v4
         with:

@@ -17,8 +17,8 @@ runs:
       with:
         path: /home/dev/.cache/orrery
         key: checks-${{ inputs.cache }}.${{ github.sha }}.${{ github.run_id }}.${{ github.run_attempt }}
-    # GitHub evicts caches once a repository has 10 GB of them, and the nightly ledgers are caches too. So only the default
-    # branch saves a compiler's cache, and only once a day, since a key that exists is not saved again.
+    # GitHub evicts caches once a repository has 10 GB of them. So only the default branch saves a compiler's cache, and only
+    # once a day, since a key that exists is not saved again.
     - id: today
       if: always() && inputs.compiler-cache != '' && github.ref == format('refs/heads/{0}', github.event.repository.default_branch)
       shell: bash

@@ -6,7 +6,9 @@ from collections.abc import Iterable
 from typing import Any
 
 import mix
-from common import BUILD, CPUS, ROOT, Failure, commit, program, scenario_names
+from campaigns import markdown
+from campaigns.steps import campaign_options
+from common import BUILD, ROOT, Failure, program
 from nightly import logs
 from nightly.logs import full_lines, read
 
@@ -17,14 +19,11 @@ NO_RESULT = ("cpu-limit", "wall-limit", "out-of-memory", "killed", "no-report", 
 
 
 def campaign(seconds: float, seed: int, seeds: int = 0) -> str:
-    """One seed in ten runs in two processes with different memory."""
+    """The history is in LEDGER. It begins anew with the build folder, as the record of stages does."""
     first = mix.first_seed(seed)
     out = logs.FOLDER / "campaign"
-    shares = ",".join(f"{name}:{weight}" for name, weight in mix.weights(scenario_names()).items())
-    command = [program("orrery-sim"), "campaign", "--scenarios", shares, "--first-seed", first, "--minutes",
-               f"{seconds / 60:.2f}", "--shrink-minutes", f"{seconds / 240:.2f}", "--double-run-every", 10, "--jobs", CPUS,
-               "--out", out, "--known-failures", ROOT / "faults" / "known_failures.toml", "--ledger", LEDGER,
-               "--label", commit(), "--scenarios-dir", ROOT / "workloads" / "scenarios", "--seeds", seeds]
+    command = [program("orrery-sim"), "campaign", *campaign_options(seconds / 60, seconds / 240, seeds), "--first-seed", first,
+               "--out", out, "--history", LEDGER, "--new-history", *(["--repository", ROOT] if (ROOT / ".git").exists() else [])]
     code = logs.begin(command, LOG, ERRORS).wait()
     if code != 0:
         raise Failure(f"{why_red(code, full_lines(LOG), full_lines(ERRORS))} (exit {code})")
@@ -35,9 +34,7 @@ def campaign(seconds: float, seed: int, seeds: int = 0) -> str:
 
 def note() -> str:
     """The campaign's own report, or the end of its log if it did not get that far."""
-    text = "\n" + read(LOG)
-    report = text[text.rfind("\nscenario "):] if "\nscenario " in text else text[-4000:]
-    return f"## Campaign\n\n```\n{(read(ERRORS) + report).strip()}\n```\n"
+    return "## Campaign\n\n" + str(markdown.block(read(ERRORS) + (read("campaign/report.txt") or read(LOG)[-4000:])))
 
 
 def why_red(code: int, lines: list[str], errors: list[str]) -> str:

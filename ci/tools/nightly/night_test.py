@@ -4,13 +4,13 @@ import dataclasses
 import errno
 import io
 import pathlib
-import re
 import signal
 import tempfile
 import unittest
 from unittest import mock
 
-from common import ROOT, Failure, choose
+from campaigns.budget import JOBS
+from common import Failure, choose
 from nightly import logs, stages
 from nightly.history import History
 from nightly.night import CUT_SHORT, FAILED, LEFT_OUT, PASSED, SKIPPED, Night, Stage
@@ -236,22 +236,21 @@ class ProjectStages(Nights):
         passed = set()
         for _ in range(60):
             passed |= {name for name, status in self.statuses(10, chosen).items() if status == PASSED}
-        self.assertEqual({stage.name for stage in chosen} - passed, {"tests", "clients"})
+        self.assertEqual({stage.name for stage in chosen} - passed, {"tests", "clients", "kubernetes"})
         self.assertFalse(any(self.to_build.values()))
 
     def test_the_default_night_runs_every_stage_and_uses_its_time(self):
         night = self.night(360, self.project(builds=900))
-        self.assertEqual(night.last_line(), "18 passed, 0 failed")
+        self.assertEqual(night.last_line(), "19 passed, 0 failed")
         self.assertGreater(night.spent(), 0.95 * night.budget)
 
     def test_the_workflow_s_jobs_run_every_stage_once_and_in_its_full_form(self):
-        workflow = (ROOT / ".github" / "workflows" / "nightly.yml").read_text()
         given = []
-        for only, minutes in re.findall(r'\{debian: 12, name: \w+, stages: "?([\w,]+)"?, minutes: (\d+)\}', workflow):
-            night = self.night(int(minutes), self.project(1200, only), prepare=lambda: self.runner.take(1800))
+        for only, minutes in ((job.stages, job.minutes) for job in JOBS if job.debian == 12):
+            night = self.night(minutes, self.project(1200, only), prepare=lambda: self.runner.take(1800))
             self.assertEqual(night.count(PASSED), len(night.outcomes), only)
             given += self.given.items()
-        self.assertCountEqual([name for name, _ in given], [stage.name for stage in self.project(0)])
+        self.assertCountEqual(["campaign", *(name for name, _ in given)], [stage.name for stage in self.project(0)])
         for name in ("sanitizers", "benchmarks", "checkers", "mutation", "scale"):
             self.assertGreaterEqual(dict(given)[name], getattr(stages, f"FULL_{name.upper()}"), name)
 
