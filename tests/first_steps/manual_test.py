@@ -105,6 +105,13 @@ class Tutorials(unittest.TestCase):
         self.assertNotIn("Errno 2]", served)
         self.assertNotIn("Traceback", served)
 
+    def test_the_red_night(self):
+        outputs = tutorial.follow((ROOT / "docs" / "simulate" / "red-night.md").read_text(), BUILD)
+        verdicts = [(command.split()[1], output[-1].splitlines()[-1]) for command, output in outputs.items() if "||" in command]
+        self.assertEqual([verdict for _, verdict in verdicts], ["exit code 10", "exit code 10", "exit code 16"], verdicts)
+        said = "\n".join(output[0] for output in outputs.values())
+        self.assertRegex(said, r'(?s)a seat has two owners.*commit +key "ticket/.*commit +key "ticket/')
+
     def test_the_first_programs_are_those_that_the_tests_of_clients_run(self):
         shown = dict(pages.blocks((ROOT / "docs" / "use" / "first-program.md").read_text(), "python", "go", "rust"))
         files = {"python": "python/deposit.py", "go": "go/deposit.go", "rust": "rust/src/main.rs"}

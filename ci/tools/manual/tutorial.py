@@ -61,7 +61,8 @@ def follow(text: str, build: pathlib.Path, may_fail: str | None = None) -> dict[
     outputs = collections.defaultdict(list)
     with tempfile.TemporaryDirectory(prefix="orrery_tutorial_") as name:
         folder = pathlib.Path(name)
-        (folder / "examples").symlink_to(ROOT / "examples")
+        for shared in ("ci", "examples"):
+            (folder / shared).symlink_to(ROOT / shared)
         (folder / "build").mkdir()
         for preset in ("quick", "release"):
             (folder / "build" / preset).symlink_to(build.resolve())

@@ -16,7 +16,8 @@ from suite.smoke_project import make_release_project, make_stand_in_project
 
 HANG_SECONDS = 900
 PROJECTS = CHECKOUT, RELEASE, STAND_IN = "checkout", "release", "stand-in"
-RUN_IN_FULL = {"test", "demo", "lint"}
+RUN_IN_FULL = {"test", "demo", "lint",
+               "budget", "campaign", "issues", "release", "replay"}  # These by their own tests, in a project of stand_ins.py.
 
 
 @dataclasses.dataclass(frozen=True)
