@@ -75,13 +75,15 @@ class Failing(Case):
         text = self.explain(*self.source)
         store = re.search(r"store (\d) started with", text)[1]
         self.assertRegex(text, rf"store {store} lost \d+ bytes of engine/\S+ that it had synced.*: its disk ignores fsync")
-        self.assertRegex(call("run", *self.source).stdout, rf"\nstore {store} lost \d+ bytes .*\n(store .*\n)*repro: .*  # commit \w+")
+        report = call("run", *self.source).stdout
+        self.assertRegex(report, rf"\nstore {store} lost \d+ bytes .*\n(store .*\n)*repro: .*  # commit \w+")
 
     def test_gdb_stops_in_the_check_that_fails_and_knows_the_fibers(self):
         done = call("explain", self.capsule, "--break-at", "violation", input="info locals\nfibers operator\nkill\nquit\n")
         self.assertRegex(done.stdout, r"Stopped at the violation.*\n#\d+ .*orrery::faults::", done.stderr)
         self.assertIn("scheduler 0x", done.stdout, done.stderr)
-        self.assertEqual("build/dev/orrery-sim" in done.stdout, bool(re.search("No locals|No symbol table", done.stdout + done.stderr)))
+        lacks_variables = bool(re.search("No locals|No symbol table", done.stdout + done.stderr))
+        self.assertEqual("build/dev/orrery-sim" in done.stdout, lacks_variables)
 
     def test_a_capsule_is_explained_as_its_seed(self):
         lines = [self.explain(*source).split("\nMore:")[0] for source in (self.source, [self.capsule])]

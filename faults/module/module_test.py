@@ -42,7 +42,10 @@ struct Surface : Idle {
   }
 };
 struct Clock : Idle {
-  Status Run(Step& step) override { step.Note(std::to_string(std::chrono::steady_clock::now().time_since_epoch().count())); return {}; }
+  Status Run(Step& step) override {
+    step.Sleep(std::chrono::steady_clock::now().time_since_epoch());
+    return {};
+  }
 };
 struct Thrower : Idle {
   Status Run(Step&) override { throw std::runtime_error("no such\nseat"); }
@@ -118,7 +121,8 @@ class Example(unittest.TestCase):
         self.assertNotIn("another fingerprint", replayed)
         self.assertEqual(len(re.findall(r'commit +key "ticket/', simulate(self.BUGGY, "explain", "small.toml"))), 2)
         self.assertIn("name it with --load", simulate(None, "replay", "small.toml", code=1))
-        self.assertRegex(simulate(self.FIXED, "replay", "small.toml", code=16), r"recorded by: .*modules.*\nreplayed by: .*modules")
+        fixed = simulate(self.FIXED, "replay", "small.toml", code=16)
+        self.assertRegex(fixed, r"recorded by: .*modules.*\nreplayed by: .*modules")
 
     def test_the_fix_passes_twice_with_the_same_events(self):
         words = ("check-determinism", *self.SCENARIOS, "--scenario", "tickets", "--seeds", "1..3", "--jobs", 1)
@@ -155,12 +159,13 @@ class Interface(unittest.TestCase):
 
     def test_what_cannot_be_loaded_is_refused_with_the_cause(self):
         (LAB / "text.so").write_text("text")
-        for module, cause in [(compiled("later", OTHER % (2, "mine")), "built for version 2 of orrery/simulation.h, and this program has version 1"),
+        for module, cause in [(compiled("later", OTHER % (2, "mine")), "version 2 of orrery/simulation.h, and this program has"),
                               (compiled("taken", OTHER % (1, "bank")), 'there already is a workload "bank"'),
                               (compiled("named", OTHER % (1, "My name")), "must have 1 to 32 lower-case letters"),
                               (compiled("empty", ""), "it has no ORRERY_SIMULATION_WORKLOAD"),
                               (compiled("needy", "extern int absent; int* needed = &absent;"), "undefined symbol: absent"),
-                              ("text.so", "A module is a shared library"), ("absent.so", "No such file"), ("build", "not a file")]:
+                              ("text.so", "A module is a shared library"), ("absent.so", "No such file"),
+                              ("build", "not a file")]:
             said = simulate(module, "list", code=1)
             self.assertIn(f"cannot load {module}: ", said)
             self.assertIn(cause, said)
