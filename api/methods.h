@@ -98,8 +98,9 @@ enum class ClusterMethod : uint16_t {
   kHistory = 172,      ///< Empty request; History.
   kStateHash = 173,    ///< StateHashRequest; StateHashResponse.
   kEtcd = 174,         ///< etcdcallpb.Call; etcdcallpb.Reply. The placement driver's leader answers.
-  // 085b90f answers this with kVersionMismatch.
+  // 085b90f answers these with kVersionMismatch.
   kReportRegions = 175,  ///< ReportRegionsRequest; ReportRegionsResponse. The placement driver's leader answers.
+  kAdopt = 180,          ///< AdoptRequest; AdoptResponse. Any store answers, and so does a blank process.
 };
 
 /// Redis messages between stores (server/redis/cluster/relay.h, server/redis/cluster/coordination.h).
@@ -243,6 +244,7 @@ inline constexpr MethodInfo kMethodTable[] = {
     {ClusterMethod::kStateHash, "StateHash"},
     {ClusterMethod::kEtcd, "Etcd"},
     {ClusterMethod::kReportRegions, "ReportRegions"},
+    {ClusterMethod::kAdopt, "Adopt"},
     {RedisMethod::kTell, "redis: tell"},
     {RedisMethod::kPushes, "redis: pushes"},
     {RedisMethod::kForward, "redis: forward"},

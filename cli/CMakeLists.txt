@@ -14,15 +14,15 @@ orrery_library(orrery_current_regions SOURCES ctl/current_regions.cc LIBRARIES o
 orrery_library(orrery_cli
   SOURCES
     common/certificate_files.cc common/cluster_file.cc common/exit_code.cc common/input_file.cc common/pd_session.cc
-    common/completion.cc common/endpoints.cc common/output_file.cc common/session.cc common/table.cc
+    common/completion.cc common/endpoints.cc common/output_file.cc common/real_dialer.cc common/session.cc common/table.cc
     kv/answers.cc kv/bench_command.cc kv/kv_commands.cc kv/scan.cc kv/shell.cc kv/shell_transaction.cc kv/workload_commands.cc
     ctl/access_control.cc ctl/cert_command.cc ctl/compare_regions.cc ctl/config_control.cc ctl/control.cc
     ctl/gc_control.cc ctl/health_control.cc ctl/hot_control.cc ctl/keyspace_control.cc ctl/maintenance_control.cc ctl/member_control.cc
     ctl/operator_control.cc ctl/placement_control.cc ctl/region_control.cc ctl/status_control.cc ctl/store_control.cc
-    ctl/diagnostics_control.cc ctl/named_store.cc ctl/upgrade_control.cc
+    ctl/diagnostics_control.cc ctl/init_control.cc ctl/named_store.cc ctl/upgrade_control.cc
     serve/dev_command.cc serve/dev_security.cc serve/host_command.cc serve/shard_folders.cc
     serve/open_ports.cc serve/redis_command.cc serve/spawn_self.cc serve/store_command.cc serve/this_machine.cc
-    serve/tikv_address.cc
+    serve/derived_addresses.cc serve/store_settings.cc
     backup/backup_command.cc backup/embedded_commands.cc backup/job_session.cc backup/location_checks.cc
     backup/reporting.cc
     backup/encryption_command.cc backup/history_commands.cc backup/restore_command.cc feed/watch_command.cc

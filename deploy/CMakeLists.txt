@@ -8,7 +8,7 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/ DESTINATION share/doc/orrery)
 install(FILES ${PROJECT_SOURCE_DIR}/CHANGELOG.md DESTINATION share/doc/orrery)
 install(FILES debian/copyright DESTINATION share/doc/orrery)
 # The units name the program under the prefix, which is known only when installing.
-foreach(name IN ITEMS orrery@.service orrery-host@.service)
+foreach(name IN ITEMS orrery.service orrery@.service orrery-host@.service)
   install(CODE "
     file(READ ${CMAKE_CURRENT_SOURCE_DIR}/debian/${name} unit)
     string(REPLACE /usr/bin/orrery \"\${CMAKE_INSTALL_PREFIX}/bin/orrery\" unit \"\${unit}\")

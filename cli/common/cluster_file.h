@@ -6,8 +6,8 @@
 
 namespace orrery::cli {
 
-/// The file of a command that is not told one: what ORRERY_CONFIG names, or cluster.toml. The variable is only ever
-/// read here, as the default of an option: CLI11's envname() also fills what commands that were not called share with
+/// The file of a command that is not told one: what ORRERY_CONFIG names, or cluster.toml. Variables are read
+/// as the defaults of options: CLI11's envname() also fills what commands that were not called share with
 /// the one that was, over its command line.
 std::string DefaultClusterFile();
 /// Reads and parses a cluster.toml. kInvalidArgument names the file, and the line and key where they matter.

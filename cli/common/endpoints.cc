@@ -1,21 +1,12 @@
 #include "cli/common/endpoints.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
-#include <memory>
-#include <utility>
 
 #include "api/kv_api.h"
-#include "cli/common/destroy_within.h"
+#include "cli/common/checks.h"
 #include "client/pd_client.h"
 #include "runtime/address_book.h"
-#include "runtime/clock.h"
-#include "runtime/fiber/mutex.h"
-#include "runtime/real/net/frame.h"
-#include "runtime/real/real_process.h"
 #include "runtime/rpc/rpc_client.h"
-#include "runtime/rpc/rpc_transport.h"
 #include "runtime/runtime.h"
 
 namespace orrery::cli {
@@ -24,69 +15,48 @@ namespace {
 /// Once one endpoint has answered.
 constexpr Duration kOtherEndpointsWithin = milliseconds(200);
 
-/// Every call fails, because the cluster's id is not known; but by then the store has said who it is. Suspends.
-void GreetAll(Runtime& runtime, const RealProcess& process, size_t count, Duration timeout) {
-  Deadline deadline = Deadline::After(runtime.clock.Now(), timeout);
-  Condition changed("endpoints");
-  size_t ended = 0;
-  bool any_answered = false;
-  RpcTransport transport(RpcEnvironment::Of(runtime));
-  RpcClient rpc(transport);
-  for (size_t number = 1; number <= count; ++number) {
-    rpc.CallThen(Endpoint{NodeId(number)}, KvMethod::kIdentify, Bytes(), deadline, [&, number](const RpcReply&) {
-      ++ended;
-      any_answered = any_answered || process.LastAnswerer(NodeId(number));
-      changed.NotifyAll();
-    });
-  }
-  changed.Await([&] { return any_answered || ended == count; });
-  deadline = Deadline::After(runtime.clock.Now(), kOtherEndpointsWithin);
-  static_cast<void>(changed.AwaitUntil(deadline, [&] { return ended == count; }));
-}
-
 void AddStore(ClusterConfig& cluster, StoreId store, const std::string& address) {
   if (cluster.Find(store) != nullptr) return;
   cluster.stores.push_back({.id = store, .address = address});
   std::ranges::sort(cluster.stores, {}, &ClusterStore::id);
 }
 
-Status ReadAnswers(const RealProcess& process, const std::vector<std::string>& endpoints, ClusterConfig& cluster) {
-  std::string reasons;
-  bool is_refused = false;
-  for (size_t i = 0; i < endpoints.size(); ++i) {
-    const auto answerer = process.LastAnswerer(NodeId(i + 1));
-    if (!answerer || IsClientNode(answerer->second)) {
-      const Status why = process.LastConnectError(NodeId(i + 1));
-      is_refused = is_refused || why.code() == StatusCode::kWrongTarget;
-      reasons += fmt::format("; {}: {}", endpoints[i], why.ok() ? "no answer" : why.message());
-    } else if (cluster.cluster.valid() && cluster.cluster != answerer->first) {
-      return {StatusCode::kWrongTarget,
-              fmt::format("--endpoints: {} is of cluster {}, and {} of cluster {}", cluster.stores.front().address,
-                          cluster.cluster.value(), endpoints[i], answerer->first.value())};
-    } else {
-      cluster.cluster = answerer->first;
-      AddStore(cluster, StoreId(answerer->second.value()), endpoints[i]);
-    }
-  }
-  if (cluster.cluster.valid()) return Status::Ok();
-  return {is_refused ? StatusCode::kWrongTarget : StatusCode::kUnavailable,
-          "no store answers at --endpoints" + reasons};
-}
-
 }  // namespace
 
-Status IdentifyEndpoints(const std::vector<std::string>& endpoints, RealOptions process, Duration timeout,
-                         ClusterConfig& cluster) {
-  process.cluster = kAnyCluster;
-  for (size_t i = 0; i < endpoints.size(); ++i) process.addresses[NodeId(i + 1)] = endpoints[i];
-  ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<RealProcess> greeter, RealProcess::Create(process));
-  Status status = greeter->RunFiber([&](Runtime& runtime) {
-    GreetAll(runtime, *greeter, endpoints.size(), timeout);
-    return Status::Ok();
-  });
-  if (status.ok()) status = ReadAnswers(*greeter, endpoints, cluster);
-  DestroyWithin(milliseconds(200), std::move(greeter));  // Its end waits for name lookups under way.
-  return status;
+std::string WithDefaultPort(const std::string& address, int port) {
+  const bool is_number = address.find_first_not_of("0123456789") == std::string::npos;
+  const bool is_host = address.ends_with(']') || (address.find(':') == std::string::npos && !is_number);
+  return is_host ? address + ":" + std::to_string(port) : address;
+}
+
+Result<std::vector<std::string>> ParseStoreAddresses(const std::string& list) {
+  if (list.empty()) return Status(StatusCode::kInvalidArgument, "is empty");
+  std::vector<std::string> addresses;
+  for (const std::string& word : CLI::detail::split(list, ',')) {
+    const std::string address = WithDefaultPort(word);
+    if (const std::string wrong = AddressCheck()(address); !wrong.empty()) {
+      return Status(StatusCode::kInvalidArgument, wrong);
+    }
+    if (std::ranges::count(addresses, address) == 0) addresses.push_back(address);
+  }
+  return addresses;
+}
+
+Status IdentifyEndpoints(Runtime& runtime, joining::Dialer& dialer, const std::vector<std::string>& endpoints,
+                         Deadline deadline, ClusterConfig& cluster) {
+  const auto greetings = joining::GreetAll(runtime, dialer, endpoints, deadline, kOtherEndpointsWithin);
+  const Result<ClusterId> common = joining::CommonCluster(endpoints, greetings);
+  ORRERY_RETURN_IF_ERROR(common.status().Wrap("--endpoints"));
+  if (!common->valid()) {
+    const std::string reasons = "no store answers at --endpoints" + joining::DescribeAbsentees(endpoints, greetings);
+    if (!joining::IsAnyRefused(greetings)) return {StatusCode::kUnavailable, reasons};
+    return {StatusCode::kWrongTarget, reasons + "; " + joining::kCertificateRemedy};
+  }
+  cluster.cluster = *common;
+  for (size_t i = 0; i < endpoints.size(); ++i) {
+    if (greetings[i].ok() && !greetings[i]->is_blank()) AddStore(cluster, greetings[i]->store(), endpoints[i]);
+  }
+  return Status::Ok();
 }
 
 void DiscoverStores(Runtime& runtime, RpcClient& rpc, Deadline deadline, ClusterConfig& cluster) {

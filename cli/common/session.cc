@@ -12,15 +12,18 @@
 #include "cli/common/commands.h"
 #include "cli/common/destroy_within.h"
 #include "cli/common/endpoints.h"
+#include "cli/common/environment.h"
 #include "cli/common/exit_code.h"
 #include "cli/common/output.h"
 #include "cli/common/pd_session.h"
+#include "cli/common/real_dialer.h"
 #include "client/keyspace_client.h"
 #include "client/store_tracker.h"
 #include "runtime/address_book.h"
 #include "runtime/base/escape.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/real/net/frame.h"
 #include "runtime/real/real_process.h"
 #include "runtime/real/tls/certificate_name.h"
 #include "runtime/rpc/rpc_client.h"
@@ -87,14 +90,37 @@ Result<std::unique_ptr<Network>> GrpcNetwork(Runtime& runtime, const ClusterConf
       std::make_unique<TikvNetwork>(runtime, [addresses](NodeId store) mutable { return addresses[store]; }));
 }
 
-Result<ClusterConfig> FindCluster(const SessionOptions& options) {
-  if (options.endpoints.empty()) return LoadClusterFile(options.config_path);
+/// What a command knows of a cluster before it has asked the endpoints.
+ClusterConfig UnknownCluster(const SessionOptions& options) {
   ClusterConfig cluster;
+  cluster.cluster = kAnyCluster;
   if (!options.certificates.empty()) {
     cluster.cluster_tls = {.mode = ClusterTlsMode::kRequire, .directory = options.certificates};
   }
-  ORRERY_ASSIGN_OR_RETURN(const RealOptions process, ClientProcessOptions(cluster, options));
-  ORRERY_RETURN_IF_ERROR(IdentifyEndpoints(options.endpoints, process, options.timeout(), cluster));
+  return cluster;
+}
+
+Status DialEndpoints(const SessionOptions& options, const EndpointsCommand& body) {
+  const Result<std::vector<std::string>> endpoints = ParseStoreAddresses(options.endpoints);
+  ORRERY_RETURN_IF_ERROR(endpoints.status().Wrap(kJoinVariable));  // Those of the flag were checked with it.
+  ORRERY_ASSIGN_OR_RETURN(const RealOptions real, ClientProcessOptions(UnknownCluster(options), options));
+  ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<RealProcess> process, RealProcess::Create(real));
+  Status status = process->RunFiber([&](Runtime& runtime) {
+    RealDialer dialer(*process, real.cluster_tls);
+    return body(runtime, dialer, *endpoints);
+  });
+  DestroyWithin(kEndPatience, std::move(process));  // Its end waits for name lookups under way.
+  return status;
+}
+
+Result<ClusterConfig> FindCluster(const SessionOptions& options) {
+  if (options.endpoints.empty()) return LoadClusterFile(options.config_path);
+  ClusterConfig cluster = UnknownCluster(options);
+  const auto identify = [&](Runtime& runtime, joining::Dialer& dialer, const std::vector<std::string>& endpoints) {
+    const Deadline deadline = Deadline::After(runtime.clock.Now(), options.timeout());
+    return IdentifyEndpoints(runtime, dialer, endpoints, deadline, cluster);
+  };
+  ORRERY_RETURN_IF_ERROR(DialEndpoints(options, identify));
   return cluster;
 }
 
@@ -220,31 +246,38 @@ int RunSession(const SessionOptions& options, const std::function<Status(Session
   return code;
 }
 
+int RunAtEndpoints(const SessionOptions& options, const EndpointsCommand& body) {
+  const Status status = DialEndpoints(options, body);
+  return status.ok() ? kExitOk : Complain(status);
+}
+
 void AddSessionOptions(CLI::App& command, SessionOptions& options) {
   options.config_path = DefaultClusterFile();
+  if (EnvironmentValue(kConfigVariable).empty()) options.endpoints = EnvironmentValue(kJoinVariable);
+  options.certificates = EnvironmentValue(kCertificatesVariable);
   CLI::Option* file =
       command.add_option("-c,--config", options.config_path, "The cluster file (default: ORRERY_CONFIG)")
-          ->capture_default_str();
+          ->capture_default_str()
+          ->each([&options](const std::string&) { options.endpoints.clear(); });
   CLI::Option* endpoints =
       command
-          .add_option_function<std::string>(
-              "--endpoints", [&options](const std::string& list) { options.endpoints = CLI::detail::split(list, ','); },
-              "Addresses of one or more stores, instead of a cluster file")
-          ->type_name("HOST:PORT,...")
-          ->check([](const std::string& list) {
-            std::string complaint = list.empty() ? "is empty" : "";
-            for (const std::string& address : CLI::detail::split(list, ',')) {
-              if (complaint.empty()) complaint = AddressCheck()(address);
-            }
-            return complaint;
-          })
+          .add_option("--endpoints", options.endpoints,
+                      "Addresses of one or more stores, instead of a cluster file (default: ORRERY_JOIN)")
+          ->type_name("HOST[:PORT],...")
+          ->check([](const std::string& list) { return std::string(ParseStoreAddresses(list).status().message()); })
           ->excludes(file);
-  command
-      .add_option("--certificates", options.certificates,
-                  "With --endpoints: speak TLS, with the files of `orrery cert` in this directory")
-      ->type_name("DIR")
-      ->check(NotEmptyCheck())
-      ->needs(endpoints);
+  CLI::Option* certificates =
+      command
+          .add_option("--certificates", options.certificates,
+                      "With --endpoints: speak TLS, with the files of `orrery cert` in this directory "
+                      "(default: ORRERY_CERTIFICATES)")
+          ->type_name("DIR")
+          ->check(NotEmptyCheck());
+  if (options.endpoints.empty()) {
+    certificates->needs(endpoints);
+  } else {
+    certificates->excludes(file);
+  }
   command.add_option("--user", options.user, "User to authenticate as; overrides cluster_tls.user");
   command.add_option("--timeout", options.timeout_seconds, "Seconds to wait for an answer")
       ->check(CLI::Range(0.1, 86400.0))

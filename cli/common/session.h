@@ -13,6 +13,9 @@
 namespace orrery {
 class Task;
 struct ClusterConfig;
+namespace joining {
+class Dialer;
+}
 }  // namespace orrery
 
 namespace orrery::cli {
@@ -22,12 +25,12 @@ struct SessionOptions {
   std::string config_path = "cluster.toml";
   double timeout_seconds = 10;
   bool json = false;
-  bool grpc = false;                        ///< What TiKV's protocol can say goes to the stores' addresses for it.
-  std::string user = {};                    ///< Whose certificate to present; empty: as the cluster's file says.
-  std::vector<std::string> endpoints = {};  ///< Not empty: there is no cluster file.
-  std::string certificates = {};            ///< With `endpoints`, as cluster_tls.directory; empty: no TLS.
-  std::string keyspace = {};                ///< Empty: the default one.
-  bool runs_until_stopped = false;          ///< The command has no other end, so SIGINT and SIGTERM mean success.
+  bool grpc = false;                ///< What TiKV's protocol can say goes to the stores' addresses for it.
+  std::string user = {};            ///< Whose certificate to present; empty: as the cluster's file says.
+  std::string endpoints = {};       ///< A list of addresses. Not empty: there is no cluster file.
+  std::string certificates = {};    ///< With `endpoints`, as cluster_tls.directory; empty: no TLS.
+  std::string keyspace = {};        ///< Empty: the default one.
+  bool runs_until_stopped = false;  ///< The command has no other end, so SIGINT and SIGTERM mean success.
 
   Duration timeout() const { return Duration(static_cast<int64_t>(timeout_seconds * 1e9)); }
 };
@@ -84,5 +87,8 @@ class StepDeadlines {
 /// Reads the cluster's file or asks the endpoints, starts a client process without a disk and runs `body` on a fiber of
 /// it. Prints an error, with why stores could not be reached, to standard error. Returns the exit code.
 int RunSession(const SessionOptions& options, const std::function<Status(Session&)>& body);
+/// The same for a command that reaches `options.endpoints` before they belong to a cluster.
+using EndpointsCommand = std::function<Status(Runtime&, joining::Dialer&, const std::vector<std::string>& endpoints)>;
+int RunAtEndpoints(const SessionOptions& options, const EndpointsCommand& body);
 
 }  // namespace orrery::cli

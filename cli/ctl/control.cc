@@ -7,7 +7,6 @@
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
-#include <set>
 
 #include "cli/common/checks.h"
 #include "cli/common/commands.h"
@@ -19,17 +18,12 @@
 #include "cli/ctl/diagnostics_control.h"
 #include "cli/ctl/health_control.h"
 #include "cli/ctl/hot_control.h"
+#include "cli/ctl/init_control.h"
 #include "cli/ctl/maintenance_control.h"
 #include "cli/ctl/placement_control.h"
 #include "cli/ctl/upgrade_control.h"
-#include "client/await_serving.h"
-#include "client/backup/spread.h"
-#include "client/settings_client.h"
 #include "client/state_hashes.h"
-#include "runtime/base/escape.h"
 #include "runtime/clock.h"
-#include "runtime/fiber/domain.h"
-#include "runtime/fiber/scheduler.h"
 #include "server/store_config.h"
 
 namespace orrery::cli {
@@ -40,135 +34,7 @@ struct ControlArguments {
   uint64_t store = 0;
   uint64_t old_store = 0;
   std::string address;
-  bool if_new = false;
-  bool no_wait = false;
-  bool wait_for_all = false;
-  bool no_finalize = false;
 };
-
-/// How long `ctl init` gives a listed store to show that it is running.
-constexpr Duration kStartGrace = seconds(3);
-
-/// The listed stores that answer within kStartGrace. Warns of the others.
-std::vector<StoreId> RunningStores(Session& session) {
-  const Instant now = session.runtime.clock.Now();
-  const Deadline grace = Deadline::After(now, std::min(kStartGrace, (session.until.at() - now) / 2));
-  const std::vector<StoreId>& founders = session.cluster.placement.members;
-  std::set<StoreId> running(founders.begin(), founders.end());
-  std::vector<Task> probes;
-  for (const ClusterStore& store : session.cluster.stores) {
-    probes.push_back(session.runtime.domain.Spawn("probe", [&, id = store.id] {
-      while (!running.contains(id) && !grace.PassedAt(session.runtime.clock.Now())) {
-        if (session.admin.Identify(id, grace).ok()) running.insert(id);
-        session.runtime.scheduler.SleepFor(milliseconds(25));
-      }
-    }));
-  }
-  for (Task& probe : probes) probe.Join();
-  for (const ClusterStore& store : session.cluster.stores) {
-    if (!running.contains(store.id)) Print(stderr, "warning: store {} is not running yet\n", store.id.value());
-  }
-  return {running.begin(), running.end()};
-}
-
-/// Scripts may initialise the placement driver first and start the stores afterwards, so only running stores count.
-Status AwaitListedStores(Session& session, bool all) {
-  const ClusterConfig& cluster = session.cluster;
-  ClientOptions options = session.client_options();
-  std::vector<StoreId> drivers;
-  if (!cluster.placement.members.empty()) options.stores = drivers = WhomToAsk(cluster);
-  if (!drivers.empty() && !all) {
-    options.stores = RunningStores(session);
-    const auto holds_data = [&](StoreId store) { return cluster.Find(store)->stores_data; };
-    if (std::count_if(options.stores.begin(), options.stores.end(), holds_data) < cluster.placement.replicas) {
-      Print(stderr, "warning: the cluster serves only once {} stores are running; --wait-for-all waits for that\n",
-            cluster.placement.replicas);
-      return Status::Ok();
-    }
-  }
-  return AwaitServing(session.runtime, session.rpc, options, drivers, session.until)
-      .Wrap(
-          "the cluster is initialised but does not serve yet (repeat this command to wait longer, or give --no-wait)");
-}
-
-/// Upgraded clusters keep the borders of their raw regions, on which old clients may rely; a new one need not.
-void AdaptRawRegions(Session& session) {
-  if (session.cluster.placement.members.empty()) return;
-  PdClient pd(session.runtime, session.rpc, WhomToAsk(session.cluster));
-  const Status set = ChangeSettings(pd, {{"adapt_raw", "true"}}, session.until).status();
-  if (!set.ok()) Print(stderr, "warning: `ctl config set adapt_raw=true` failed: {}\n", EscapeLine(set.message()));
-}
-
-/// A cluster that cannot be finalized, because a store runs an older program for instance, still works.
-void FinalizeNewCluster(Session& session) {
-  const Instant now = session.runtime.clock.Now();
-  const Status finalized = FinalizeUpgrade(session, Deadline::After(now, (session.until.at() - now) / 2));
-  if (finalized.ok()) return AdaptRawRegions(session);
-  Print(stderr, "warning: the cluster version is not final; see `ctl upgrade status`: {}\n",
-        EscapeLine(finalized.message()));
-}
-
-/// Nothing tells an interrupted `ctl init` from an upgrade that may still be rolled back, so the operator decides.
-void WarnUnlessFinalized(Session& session) {
-  const Deadline soon = session.until.Earlier(Deadline::After(session.runtime.clock.Now(), kStartGrace));
-  if (IsKnownFinalized(session, soon)) return;
-  Print(stderr,
-        "warning: the cluster version may not be final; see `ctl upgrade status`. If an earlier `ctl init` was "
-        "interrupted, finish it with `ctl upgrade finalize`{}\n",
-        session.cluster.placement.members.empty() ? "" : " and `ctl config set adapt_raw=true`");
-}
-
-Status SplitAtListedKeys(Session& session) {
-  const std::vector<Bytes> rows(session.cluster.split_rows.begin(), session.cluster.split_rows.end());
-  PdClient pd(session.runtime, session.rpc, WhomToAsk(session.cluster));
-  while (!backup::SpreadRegions(session.runtime, pd, rows)) {
-    if (session.until.PassedAt(session.runtime.clock.Now())) {
-      return Status(
-          StatusCode::kTimeout,
-          "the cluster is initialised, but not split at all of its split keys yet (repeat this command with --if-new)");
-    }
-    session.runtime.scheduler.SleepFor(milliseconds(100));
-  }
-  return Status::Ok();
-}
-
-/// Where there is a placement driver, its members begin, and the others register with it.
-Status Init(Session& session, const ControlArguments& arguments) {
-  if (!arguments.session.endpoints.empty()) {
-    return Status(StatusCode::kInvalidArgument, "`ctl init` needs the cluster file, which names the founding stores");
-  }
-  const PlacementConfig& placement = session.cluster.placement;
-  std::vector<Member> stores;
-  std::vector<StoreId> others;
-  for (const ClusterStore& store : session.cluster.stores) {
-    if (placement.members.empty() || placement.Has(store.id)) {
-      stores.push_back(Member{.store = store.id, .address = store.address});
-    } else {
-      others.push_back(store.id);
-    }
-  }
-  ORRERY_ASSIGN_OR_RETURN(const bool is_new, session.admin.IsNewCluster(stores, others, session.until));
-  const Status initialised = session.admin.Initialise(session.cluster.cluster, stores, session.until);
-  const bool existed = arguments.if_new && initialised.code() == StatusCode::kAlreadyExists;
-  if (!existed) ORRERY_RETURN_IF_ERROR(initialised);
-  if (is_new && !existed && !arguments.no_finalize) FinalizeNewCluster(session);
-  if (!arguments.no_wait) ORRERY_RETURN_IF_ERROR(AwaitListedStores(session, arguments.wait_for_all));
-  if (!is_new && !arguments.no_finalize && !arguments.no_wait) WarnUnlessFinalized(session);
-  if (!session.cluster.split_rows.empty() && arguments.no_wait) {
-    Print(stderr, "warning: with --no-wait the split keys are not applied; `ctl init --if-new` does that later\n");
-  } else if (!session.cluster.split_rows.empty()) {
-    ORRERY_RETURN_IF_ERROR(SplitAtListedKeys(session));
-  }
-  const uint64_t cluster = session.cluster.cluster.value();
-  if (arguments.session.json) {
-    Print("{}\n", DumpJson({{"cluster", cluster}, {"stores", session.cluster.stores.size()}}));
-  } else if (existed) {
-    Print("cluster {} already exists\n", cluster);
-  } else {
-    Print("cluster {} is initialised with {} stores\n", cluster, session.cluster.stores.size());
-  }
-  return Status::Ok();
-}
 
 std::string IdsOf(const std::vector<Member>& members) {
   std::string ids;
@@ -369,12 +235,7 @@ void AddControlCommands(CLI::App& app, Action& action) {
   control->require_subcommand(1);
   const auto arguments = std::make_shared<ControlArguments>();
 
-  CLI::App* init = AddCommand(*control, arguments, action, "init",
-                              "Initialize the cluster of the stores in the file, and wait until it is ready", Init);
-  init->add_flag("--wait-for-all", arguments->wait_for_all, "Also wait for stores that are not running yet");
-  init->add_flag("--no-wait", arguments->no_wait, "Do not wait until it serves")->excludes("--wait-for-all");
-  init->add_flag("--if-new", arguments->if_new, "Succeed if the cluster is already initialized, whatever its members");
-  init->add_flag("--no-finalize", arguments->no_finalize, "Keep cluster version 1, so that older programs can join");
+  AddInitCommand(*control, action);
   AddCommand(
       *control, arguments, action, "members",
       "List all processes of the cluster (`member` manages those of the placement driver)",

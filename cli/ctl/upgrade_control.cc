@@ -66,7 +66,7 @@ Status ShowUpgrade(Session& session) {
 }
 
 Status FinalizeAndReport(Session& session) {
-  ORRERY_RETURN_IF_ERROR(FinalizeUpgrade(session, session.until));
+  ORRERY_RETURN_IF_ERROR(CallUpgradeClient(session, &UpgradeClient::Finalize, session.until));
   if (session.json) {
     Print("{}\n", DumpJson({{"cluster_version", kClusterVersion}}));
   } else {
@@ -76,10 +76,6 @@ Status FinalizeAndReport(Session& session) {
 }
 
 }  // namespace
-
-Status FinalizeUpgrade(Session& session, Deadline deadline) {
-  return CallUpgradeClient(session, &UpgradeClient::Finalize, deadline);
-}
 
 bool IsKnownFinalized(Session& session, Deadline deadline) {
   const Result<UpgradeStatus> status = CallUpgradeClient(session, &UpgradeClient::Show, deadline);

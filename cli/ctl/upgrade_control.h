@@ -8,9 +8,6 @@ namespace orrery::cli {
 /// Adds `upgrade status` and `upgrade finalize` to `orrery ctl`.
 void AddUpgradeCommands(CLI::App& control, Action& action);
 
-/// As UpgradeClient::Finalize, with or without a placement driver. Suspends.
-Status FinalizeUpgrade(Session& session, Deadline deadline);
-
 /// False: stores of an earlier release may still run, or the cluster did not tell by the deadline. Suspends.
 bool IsKnownFinalized(Session& session, Deadline deadline);
 

@@ -2,8 +2,10 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <boost/asio/io_context.hpp>
 #include <filesystem>
 #include <memory>
+#include <set>
 #include <thread>
 
 #include "api/labels.h"
@@ -18,9 +20,12 @@
 #include "cli/common/key_flags.h"
 #include "cli/common/log_options.h"
 #include "cli/common/output.h"
+#include "cli/common/real_dialer.h"
+#include "cli/serve/derived_addresses.h"
 #include "cli/serve/open_ports.h"
+#include "cli/serve/store_settings.h"
 #include "cli/serve/this_machine.h"
-#include "cli/serve/tikv_address.h"
+#include "runtime/real/net/frame.h"
 #include "runtime/real/os_encryption.h"
 #include "runtime/real/os_random.h"
 #include "runtime/real/password_key.h"
@@ -28,8 +33,11 @@
 #include "runtime/real/profile/heap_profiler.h"
 #include "runtime/real/real_disk.h"
 #include "runtime/real/real_process.h"
+#include "runtime/real/tls/certificate_name.h"
 #include "runtime/real/tls/cluster_tls.h"
+#include "runtime/rpc/rpc_transport.h"
 #include "runtime/runtime.h"
+#include "server/join/find_place.h"
 #include "server/node.h"
 #include "server/redis/cluster/door_name.h"
 #include "server/store/duplicate_search.h"
@@ -39,27 +47,6 @@
 
 namespace orrery::cli {
 namespace {
-
-struct StoreArguments {
-  std::string config_path;
-  uint64_t id = 0;
-  bool is_new = false;
-  std::string new_marker;  ///< Empty: none.
-  bool only_pd = false;    ///< `orrery pd`.
-  std::string address;
-  std::string listen_address;
-  std::vector<std::string> labels;  ///< NAME=VALUE.
-  std::string status_address;
-  Doors client_addresses;  ///< Empty ones were not given.
-  std::string data_directory;
-  encryption::KeySource keys;  ///< Empty: those of the cluster's file.
-  std::string log_path;
-  std::string slow_log_path;
-  bool heap_profile = false;
-  std::string log_level = "info";
-  std::string log_format = "text";
-  uint32_t share = 0;  ///< 0: not given.
-};
 
 LogLevel LevelOf(const std::string& name) {
   if (name == "debug") return LogLevel::kDebug;
@@ -72,9 +59,10 @@ Result<StoreConfig> ConfigOf(ClusterConfig cluster, const StoreArguments& argume
   const StoreId id(arguments.id);
   if (cluster.Find(id) == nullptr) {
     if (arguments.address.empty()) {
-      return Status(StatusCode::kInvalidArgument,
-                    fmt::format("{} lists no store {}; a store that joins needs --address and --data-dir",
-                                arguments.config_path, arguments.id));
+      return Status(
+          StatusCode::kInvalidArgument,
+          fmt::format("{} lists no store {}; a store that joins needs --advertise or --address, and --data-dir",
+                      arguments.config_path, arguments.id));
     }
     cluster.stores.push_back(ClusterStore{.id = id});
   }
@@ -82,8 +70,10 @@ Result<StoreConfig> ConfigOf(ClusterConfig cluster, const StoreArguments& argume
                           cluster.ForStore(id, arguments.is_new ? StartMode::kNew : StartMode::kExisting));
   if (!arguments.address.empty()) config.address = arguments.address;
   if (!arguments.status_address.empty()) config.status_address = arguments.status_address;
+  if (config.status_address == kNoAddress) config.status_address.clear();
   for (const auto& [protocol, address] : arguments.client_addresses) {
     if (!address.empty()) config.doors[protocol] = address;
+    if (address == kNoAddress) config.doors.erase(protocol);
   }
   config.listed_doors[id] = config.doors;
   for (const std::string& label : arguments.labels) {
@@ -126,6 +116,26 @@ Status CheckRoles(const StoreConfig& config, const StoreArguments& arguments) {
                 arguments.config_path + " gives no store the role \"pd\": the cluster has no placement driver");
 }
 
+/// What the process that looks for the cluster has in common with the store's.
+Status AddLocalOptions(const ClusterConfig& cluster, const StoreArguments& arguments, const std::string& name,
+                       RealOptions& options) {
+  if (!arguments.log_path.empty() && arguments.log_path == arguments.slow_log_path) {
+    return Status(StatusCode::kInvalidArgument, "--slow-log-file and --log-file must be different files");
+  }
+  options.log = LogOptions{.level = LevelOf(arguments.log_level),
+                           .path = arguments.log_path,
+                           .name = name,
+                           .json = arguments.log_format == "json",
+                           .slow_path = arguments.slow_log_path};
+  options.handle_signals = true;
+  options.build = {.version = kVersion, .commit = ShortCommit()};
+  ORRERY_ASSIGN_OR_RETURN(options.encryption,
+                          encryption::LoadKeys(arguments.keys.empty() ? cluster.master_keys : arguments.keys));
+  options.encryption.allows_plain = cluster.allows_plain;
+  const Status unlocks = encryption::CheckKeys(options.data_directory, options.encryption);
+  return unlocks.Wrap("data directory " + options.data_directory);
+}
+
 Result<RealOptions> ProcessOptions(const ClusterConfig& cluster, const StoreConfig& config,
                                    const StoreArguments& arguments) {
   RealOptions options{.cluster = config.cluster, .node = NodeIdOf(config.store), .listen_address = config.address};
@@ -139,39 +149,54 @@ Result<RealOptions> ProcessOptions(const ClusterConfig& cluster, const StoreConf
                                                     arguments.config_path);
   }
   for (const ClusterStore& store : cluster.stores) options.addresses[NodeIdOf(store.id)] = store.address;
-  if (!arguments.log_path.empty() && arguments.log_path == arguments.slow_log_path) {
-    return Status(StatusCode::kInvalidArgument, "--slow-log-file and --log-file must be different files");
-  }
-  options.log = LogOptions{.level = LevelOf(arguments.log_level),
-                           .path = arguments.log_path,
-                           .name = "store " + ToString(config.store),
-                           .json = arguments.log_format == "json",
-                           .slow_path = arguments.slow_log_path};
   if (const ClusterStore* store = cluster.Find(config.store);
       store != nullptr && store->shards > 1 && config.doors.contains(kRedisDoor)) {
     options.shared_address = config.doors.at(kRedisDoor);
   }
-  options.handle_signals = true;
-  options.build = {.version = kVersion, .commit = ShortCommit()};
   // The placement driver keeps the process that registers last, so Raft must not count the other's acknowledgements.
   options.network.prefer_successor = !cluster.placement.members.empty();
   options.cluster_tls = TlsOptionsOf(cluster.cluster_tls, {.store = config.store});
   ORRERY_RETURN_IF_ERROR(CheckClusterTls(options.cluster_tls, options.node));  // Before it asks others with them.
-  ORRERY_ASSIGN_OR_RETURN(options.encryption,
-                          encryption::LoadKeys(arguments.keys.empty() ? cluster.master_keys : arguments.keys));
-  options.encryption.allows_plain = cluster.allows_plain;
-  const Status unlocks = encryption::CheckKeys(options.data_directory, options.encryption);
-  ORRERY_RETURN_IF_ERROR(unlocks.Wrap("data directory " + options.data_directory));
+  ORRERY_RETURN_IF_ERROR(AddLocalOptions(cluster, arguments, "store " + ToString(config.store), options));
   return options;
 }
 
-/// The other addresses that clients are told of are then local only by their ports.
-void ListenApart(const std::string& listen_address, const StoreConfig& config, RealOptions& options) {
+/// The other addresses that clients are told of are then local only by their ports. With --advertise, so are those of
+/// Redis and the status pages, unless they name another host.
+void ListenApart(const std::string& listen_address, const StoreConfig& config, const StoreArguments& arguments,
+                 RealOptions& options) {
   options.listen_address = listen_address;
   const std::string host = listen_address.substr(0, listen_address.rfind(':'));
+  const auto listen_here = [&](const std::string& address) {
+    options.listen_instead[address] = host + address.substr(address.rfind(':'));
+  };
+  const auto is_advertised = [&](const std::string& address) {
+    return !arguments.advertise.empty() && address.starts_with(config.address.substr(0, config.address.rfind(':') + 1));
+  };
   for (const auto& [protocol, address] : config.doors) {
-    if (protocol != kRedisDoor) options.listen_instead[address] = host + address.substr(address.rfind(':'));
+    if (protocol != kRedisDoor || is_advertised(address)) listen_here(address);
   }
+  if (is_advertised(config.status_address)) listen_here(config.status_address);
+}
+
+/// For a store that the cluster file lists without all of its addresses, or not at all. Returns whether the TiKV
+/// address is to be remembered.
+Result<bool> DeriveAddresses(const ClusterConfig& cluster, const StoreArguments& arguments,
+                             const std::string& directory, StoreConfig& config) {
+  std::set<std::string> closed;
+  if (arguments.status_address == kNoAddress) closed.insert(kStatusService);
+  for (const auto& [protocol, address] : arguments.client_addresses) {
+    if (address == kNoAddress) closed.insert(protocol);
+  }
+  const bool lacks_tikv_address = LacksTikvAddress(cluster, config) && !closed.contains(kTikvDoor);
+  if (lacks_tikv_address && !config.doors.contains(kTikvDoor)) {
+    ORRERY_ASSIGN_OR_RETURN(std::string address, ChooseTikvAddress(cluster, config, directory));
+    config.doors[kTikvDoor] = std::move(address);
+  }
+  if (cluster.Find(config.store) == nullptr && config.stores_data) {
+    ORRERY_RETURN_IF_ERROR(DeriveOtherAddresses(cluster, closed, config));
+  }
+  return lacks_tikv_address;
 }
 
 /// How many stores share this machine: those with the same label `host`, unless --share says otherwise.
@@ -204,10 +229,13 @@ Status CheckIdIsFree(const ClusterConfig& cluster, const StoreConfig& config, co
   return is_free;
 }
 
-/// `starts_again` is set if the store has ended over damage that a new start may repair.
-Status RunStoreOnce(const StoreArguments& arguments, bool& starts_again) {
-  TakeAllDescriptors();
-  ORRERY_ASSIGN_OR_RETURN(const ClusterConfig cluster, LoadClusterFile(arguments.config_path));
+/// The result of a store that has run, rather than failed to start.
+struct StoreEnding {
+  bool starts_again = false;  ///< It has ended over damage that a new start may repair.
+  Status refusal = {};        ///< Not ok: the cluster may have refused its directory or its address.
+};
+
+Status RunStoreOnce(const ClusterConfig& cluster, const StoreArguments& arguments, StoreEnding& ending) {
   ORRERY_ASSIGN_OR_RETURN(StoreConfig config, ConfigOf(cluster, arguments));
   ORRERY_RETURN_IF_ERROR(CheckRoles(config, arguments));
   if (arguments.only_pd) config.stores_data = false;
@@ -226,12 +254,9 @@ Status RunStoreOnce(const StoreArguments& arguments, bool& starts_again) {
     ORRERY_RETURN_IF_ERROR(DirectoryLock::Take(options.data_directory).status());
   }
   ORRERY_RETURN_IF_ERROR(CheckIdIsFree(cluster, config, listen_address.empty() ? config.address : listen_address));
-  const bool lacks_tikv_address = LacksTikvAddress(cluster, config);
-  if (lacks_tikv_address && !config.doors.contains(kTikvDoor)) {
-    ORRERY_ASSIGN_OR_RETURN(std::string address, ChooseTikvAddress(cluster, config, options.data_directory));
-    config.doors[kTikvDoor] = std::move(address);
-  }
-  if (!listen_address.empty()) ListenApart(listen_address, config, options);
+  ORRERY_ASSIGN_OR_RETURN(const bool lacks_tikv_address,
+                          DeriveAddresses(cluster, arguments, options.data_directory, config));
+  if (!listen_address.empty()) ListenApart(listen_address, config, arguments, options);
   options.tls = ClientTlsOptions(config);
   // The memory limit sizes the network's pool, and measuring the disk needs the directory.
   ORRERY_RETURN_IF_ERROR(DirectoryLock::Take(options.data_directory).status());
@@ -262,35 +287,178 @@ Status RunStoreOnce(const StoreArguments& arguments, bool& starts_again) {
   const Status status =
       process->Run([&](Runtime& runtime) { return CreateNode(runtime, config, *client, options.listen_address); });
   is_news |= !had_given_up && has(kOpenQuarantine);
-  starts_again = status.code() == StatusCode::kCorruption && config.RebuildsIfDamaged() && is_news &&
-                 has(kDamageFile) && !process->stop_requested();
+  ending.starts_again = status.code() == StatusCode::kCorruption && config.RebuildsIfDamaged() && is_news &&
+                        has(kDamageFile) && !process->stop_requested();
+  const bool is_refusal = status.code() == StatusCode::kConflict || status.code() == StatusCode::kAlreadyExists;
+  if (is_refusal && !process->stop_requested()) ending.refusal = status;
   return status.Wrap("data directory " + options.data_directory);
 }
 
-Status RunStore(const StoreArguments& arguments) {
+/// An empty directory stands for a new store, so one that a missing or misplaced mount explains must not count as such.
+Status CheckMounted(const std::string& directory) {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  if (!fs::is_directory(directory, error)) {
+    return {StatusCode::kNotFound, "data directory " + directory +
+                                       " does not exist: mount its disk, or create the directory if this store is new"};
+  }
+  if (fs::exists(fs::path(directory) / kStoreIdentFile, error)) return Status::Ok();
+  for (fs::directory_iterator entry(directory, error); entry != fs::directory_iterator(); entry.increment(error)) {
+    if (std::error_code unreadable; !fs::exists(entry->path() / kStoreIdentFile, unreadable)) continue;
+    return {StatusCode::kWrongTarget,
+            fmt::format("data directory {} holds no store, but {} does: give that as --data-dir, or move it away",
+                        directory, entry->path().string())};
+  }
+  return Status::Ok();
+}
+
+Result<RealOptions> JoiningProcessOptions(const StoreSettings& settings, StoreConfig config) {
+  const StoreArguments& arguments = settings.arguments;
+  // No store has this id, and the certificate of a store is needed to present it.
+  RealOptions options{.cluster = kAnyCluster, .node = NodeId((OsRandomU64() >> 2) | (kClientNodeBit >> 1))};
+  options.data_directory = arguments.data_directory;
+  options.cluster_tls = TlsOptionsOf(settings.cluster.cluster_tls, {.store = kAnyStore});
+  if (const Status usable = CheckClusterTls(options.cluster_tls, options.node); !usable.ok()) {
+    return Status(usable.code(), usable.reason(),
+                  fmt::format("{}; with --join, --certificates needs ca.pem and the files of `orrery cert store --any`",
+                              usable.message()));
+  }
+  ORRERY_RETURN_IF_ERROR(AddLocalOptions(settings.cluster, arguments, "store", options));
+  options.listen_address = config.address;
+  if (!arguments.listen_address.empty()) ListenApart(arguments.listen_address, config, arguments, options);
+  config.store = StoreId();
+  options.tls = ClientTlsOptions(config);
+  // `ctl init` must not take a store that is only starting for a blank one.
+  if (std::error_code absent; std::filesystem::exists(options.data_directory + "/" + kStoreIdentFile, absent)) {
+    options.listen_address.clear();
+  }
+  return options;
+}
+
+/// A blank process that could not serve must not become a founder, or take an id.
+Status CheckDoorsAreFree(const StoreConfig& config, const RealOptions& options) {
+  boost::asio::io_context io;
+  for (const auto& [protocol, address] : config.doors) {
+    const auto instead = options.listen_instead.find(address);
+    const Status is_free =
+        BindAndListen(io, instead == options.listen_instead.end() ? address : instead->second).status();
+    if (is_free.ok()) continue;
+    return {
+        is_free.code(), is_free.reason(),
+        fmt::format("{0}: free that port, or give --{1}-address another address or none", is_free.message(), protocol)};
+  }
+  return Status::Ok();
+}
+
+/// Runs a process of its own, which ends before the store's begins. kCancelled: it was asked to stop.
+Result<joining::Place> FindOwnPlace(const StoreSettings& settings, const Status& refusal) {
+  StoreArguments stand_in = settings.arguments;
+  stand_in.id = settings.cluster.stores.front().id.value();
+  ORRERY_ASSIGN_OR_RETURN(const StoreConfig config, ConfigOf(settings.cluster, stand_in));
+  ORRERY_RETURN_IF_ERROR(RedisPassword(settings.cluster).status());  // A wrong value must show before `ctl init`.
+  ORRERY_RETURN_IF_ERROR(CheckMounted(stand_in.data_directory));
+  ORRERY_RETURN_IF_ERROR(CheckDataFormat(stand_in.data_directory));
+  ORRERY_ASSIGN_OR_RETURN(const RealOptions options, JoiningProcessOptions(settings, config));
+  ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<RealProcess> process, RealProcess::Create(options));
+  ORRERY_RETURN_IF_ERROR(CheckDoorsAreFree(config, options));
+  const joining::JoinOptions join{.join = settings.join,
+                                  .address = config.address,
+                                  .status_address = config.status_address,
+                                  .insisted = StoreId(settings.arguments.id),
+                                  .rejoins = settings.arguments.rejoins,
+                                  .needs_root = config.requires_certificates,
+                                  .refusal = refusal,
+                                  .store = config.options};
+  joining::Place place;
+  const Status status = process->RunFiber([&](Runtime& runtime) {
+    RealDialer dialer(*process, DialerTlsOptionsOf(settings.cluster.cluster_tls, {.store = kAnyStore}));
+    RpcTransport transport(RpcEnvironment::Of(runtime));
+    ORRERY_ASSIGN_OR_RETURN(place, joining::FindPlace(runtime, dialer, transport, join));
+    return Status::Ok();
+  });
+  if (status.ok() && !process->stop_requested()) return place;
+  const bool is_stopped = process->stop_requested();
+  DestroyWithin(milliseconds(200), std::move(process));  // Its end waits for name lookups under way.
+  if (is_stopped) return Status(StatusCode::kCancelled, "stopped by request");
+  return status.Wrap("data directory " + options.data_directory);
+}
+
+/// `id` is set once it is known.
+Status RunStore(const StoreArguments& given, uint64_t& id) {
   constexpr std::chrono::seconds kRestartPause(1);
+  TakeAllDescriptors();
+  StoreEnding ending;
   while (true) {
-    bool starts_again = false;
-    const Status status = RunStoreOnce(arguments, starts_again);
-    if (!starts_again) return status;
-    Print(stderr, "orrery: store {} starts again after {}\n", arguments.id, status.ToString());
+    ORRERY_ASSIGN_OR_RETURN(StoreSettings settings, LoadStoreSettings(given));
+    if (!settings.join.empty()) {
+      const Result<joining::Place> place = FindOwnPlace(settings, ending.refusal);
+      if (!place.ok()) return place.code() == StatusCode::kCancelled ? Status::Ok() : place.status();
+      settings.TakePlace(*place);
+      id = settings.arguments.id;
+    }
+    ending = {};
+    Status status = RunStoreOnce(settings.cluster, settings.arguments, ending);
+    if (!settings.join.empty() && !ending.refusal.ok()) continue;
+    if (!ending.starts_again) return status;
+    Print(stderr, "orrery: store {} starts again after {}\n", id, status.ToString());
     std::this_thread::sleep_for(kRestartPause);
   }
+}
+
+int RunStoreCommand(const StoreArguments& arguments) {
+  uint64_t id = arguments.id;
+  Status status = arguments.heap_profile ? RestartWithHeapSampling() : Status::Ok();
+  if (status.ok()) status = RunStore(arguments, id);
+  if (!status.ok()) Print(stderr, "orrery: store{}: {}\n", id == 0 ? "" : fmt::format(" {}", id), status.ToString());
+  // An address that the machine lacks may come later, but at a first start by hand it is a mistake.
+  if (status.code() == StatusCode::kUnavailable && arguments.is_new) return kExitUsage;
+  // What is not found here is a store's data: the start is refused.
+  return status.code() == StatusCode::kNotFound ? static_cast<int>(kExitRefused) : ExitCodeOf(status);
+}
+
+/// For CLI11's check(): as `check`, or the word that closes the port.
+CLI::Validator OrNone(const CLI::Validator& check) {
+  return {[check](const std::string& word) { return word == kNoAddress ? std::string() : check(word); },
+          "HOST:PORT|none"};
+}
+
+void AddJoinOptions(CLI::App& command, StoreArguments& arguments) {
+  command
+      .add_option("--join", arguments.join,
+                  "Stores of the cluster, instead of a cluster file and an id; may include this one (ORRERY_JOIN)")
+      ->type_name("HOST[:PORT],...")
+      ->check(NotEmptyCheck());
+  command
+      .add_option("--advertise", arguments.advertise,
+                  "Where others reach this machine; all its ports follow from it (ORRERY_ADVERTISE)")
+      ->type_name("HOST[:PORT]")
+      ->check(NotEmptyCheck())
+      ->excludes("--address");
+  command
+      .add_option("--certificates", arguments.certificates,
+                  "Speak TLS on all ports, with the files of `orrery cert` in this directory (ORRERY_CERTIFICATES)")
+      ->type_name("DIR")
+      ->check(NotEmptyCheck());
+  command.add_option("--set", arguments.settings, "Set a key of the cluster file; may be repeated (ORRERY_SET)")
+      ->type_name("KEY=VALUE")
+      ->allow_extra_args(false);
+  command.add_flag("--rejoin", arguments.rejoins,
+                   "If this store was removed, set its data aside and join with a new id (ORRERY_REJOIN)");
 }
 
 void AddClientAddressOptions(CLI::App& command, Doors& addresses) {
   command
       .add_option("--tikv-address", addresses[kTikvDoor],
                   "host:port for TiKV clients; chosen automatically if only other stores have a tikv_address")
-      ->check(AddressCheck());
+      ->check(OrNone(AddressCheck()));
   command.add_option("--redis-address", addresses[kRedisDoor], "Overrides redis_address in the configuration")
-      ->check(ListenCheck());
+      ->check(OrNone(ListenCheck()));
   command.add_option("--pd-address", addresses[kPdDoor], "Overrides pd_address in the configuration")
-      ->check(AddressCheck());
+      ->check(OrNone(AddressCheck()));
   command.add_option("--pd-raw-address", addresses[kPdRawDoor], "Overrides pd_raw_address in the configuration")
-      ->check(AddressCheck());
+      ->check(OrNone(AddressCheck()));
   command.add_option("--pd-v2-address", addresses[kPdV2Door], "Overrides pd_v2_address in the configuration")
-      ->check(AddressCheck());
+      ->check(OrNone(AddressCheck()));
 }
 
 void AddProcessCommand(CLI::App& app, Action& action, const char* name, const char* help, bool only_pd) {
@@ -300,7 +468,7 @@ void AddProcessCommand(CLI::App& app, Action& action, const char* name, const ch
   arguments->config_path = DefaultClusterFile();
   store->add_option("-c,--config", arguments->config_path, "The cluster file (default: ORRERY_CONFIG)")
       ->capture_default_str();
-  store->add_option("--id", arguments->id, "Id of this store")->required()->check(StoreIdCheck());
+  store->add_option("--id", arguments->id, "Id of this store; required without --join")->check(StoreIdCheck());
   store->add_flag("--new", arguments->is_new, "Create the data directory; without this flag, an empty one is an error");
   store
       ->add_option("--new-if", arguments->new_marker, "As --new if this file exists; it is removed once the store does")
@@ -319,9 +487,10 @@ void AddProcessCommand(CLI::App& app, Action& action, const char* name, const ch
       ->add_option(
           "--status-address", arguments->status_address,
           "host:port for HTTP: /health, /ready, /status and /metrics; overrides status_address in the configuration")
-      ->check(ListenCheck());
+      ->check(OrNone(ListenCheck()));
   AddClientAddressOptions(*store, arguments->client_addresses);
   store->add_option("--data-dir", arguments->data_directory, "Overrides data_dir in the configuration");
+  if (!only_pd) AddJoinOptions(*store, *arguments);
   AddKeyFlags(*store, arguments->keys);
   store->add_option("--log-file", arguments->log_path, "Log to this file instead of standard error; SIGHUP reopens it");
   store->add_option("--slow-log-file", arguments->slow_log_path,
@@ -333,16 +502,12 @@ void AddProcessCommand(CLI::App& app, Action& action, const char* name, const ch
           "--share", arguments->share,
           "Number of stores that share this machine's memory and disk; default: those with the same host label")
       ->check(CLI::Range(1, 1024));
-  store->callback([arguments, &action] {
-    action = [arguments] {
-      Status status = arguments->heap_profile ? RestartWithHeapSampling() : Status::Ok();
-      if (status.ok()) status = RunStore(*arguments);
-      if (!status.ok()) Print(stderr, "orrery: store {}: {}\n", arguments->id, status.ToString());
-      // An address that the machine lacks may come later, but at a first start by hand it is a mistake.
-      if (status.code() == StatusCode::kUnavailable && arguments->is_new) return static_cast<int>(kExitUsage);
-      // What is not found here is a store's data: the start is refused.
-      return status.code() == StatusCode::kNotFound ? static_cast<int>(kExitRefused) : ExitCodeOf(status);
-    };
+  store->callback([arguments, store, &action] {
+    arguments->has_config_flag = store->count("--config") > 0;
+    if (arguments->id == 0 && !Joins(*arguments)) {
+      throw CLI::ValidationError(arguments->only_pd ? "--id is required" : "--id is required, unless --join is given");
+    }
+    action = [arguments] { return RunStoreCommand(*arguments); };
   });
 }
 

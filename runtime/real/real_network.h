@@ -80,8 +80,8 @@ class RealNetwork final : public Network, private ConnectionOwner {
   /// Null: plain text only.
   ClusterTls* tls() { return tls_.get(); }
   Status LastConnectError(NodeId node) const;
-  /// The last Hello that answered a call to `node`, accepted or not; null if none has.
-  const Hello* LastAnswer(NodeId node) const;
+  /// The last Hello that answered a call to `node`, accepted or not; nullopt if none has since the last such question.
+  std::optional<Hello> TakeAnswer(NodeId node);
 
  private:
   struct Peer {

@@ -13,14 +13,15 @@ constexpr Duration kRefusalPatience = seconds(1);
 
 }  // namespace
 
-const Hello* RealNetwork::LastAnswer(NodeId node) const {
-  const auto found = last_answers_.find(node);
-  return found == last_answers_.end() ? nullptr : &found->second;
+std::optional<Hello> RealNetwork::TakeAnswer(NodeId node) {
+  const auto taken = last_answers_.extract(node);
+  return taken.empty() ? std::nullopt : std::optional(taken.mapped());
 }
 
 void RealNetwork::OnHello(Connection& connection, const Hello& hello) {
   if (!connection.inbound()) last_answers_[connection.peer.node] = hello;
-  if (connection.inbound() && hello.cluster == kAnyCluster && hello_.cluster != kAnyCluster) {
+  // A caller only asks who listens here, or looks for the store whose address this blank process has.
+  if (connection.inbound() && (hello.cluster == kAnyCluster) != (hello_.cluster == kAnyCluster)) {
     Unwatch(connection);
     Watch(connection.shared_from_this(), kRefusalPatience);
     return connection.Reject({});
@@ -45,6 +46,9 @@ void RealNetwork::OnHello(Connection& connection, const Hello& hello) {
 Status RealNetwork::CheckHello(const Connection& connection, const Hello& hello) const {
   const std::string them = Describe(hello.endpoint()) + " of cluster " + ToString(hello.cluster);
   const std::string us = Describe(self()) + " of cluster " + ToString(hello_.cluster);
+  if (hello.cluster == kAnyCluster && hello_.cluster != kAnyCluster) {
+    return Status(StatusCode::kUnavailable, "the process there has an empty data directory, and has not joined yet");
+  }
   if (hello.cluster != hello_.cluster) {
     return Status(StatusCode::kWrongTarget, "another cluster: it is " + them + ", we are " + us);
   }

@@ -35,10 +35,10 @@ class RealProcess {
   RealProcess(const RealProcess&) = delete;
   RealProcess& operator=(const RealProcess&) = delete;
 
-  /// A second network on the same loop, for a node that must also ask as a client. The result is runtime() with that
+  /// A further network on the same loop, for a node that must also ask as a client. The result is runtime() with that
   /// network, an address book of its own and no log; the process owns it. Of `options`, only the cluster, the node, the
   /// addresses, `network` and `cluster_tls` count. kInvalidArgument names an option or a TLS file. Requires: a client's
-  /// id and no listen address; called at most once, before Run.
+  /// id and no listen address; called before Run, or from a fiber.
   Result<Runtime*> AddClient(const RealOptions& options);
 
   /// Runs a node on the calling thread until it calls Process::Exit; returns that reason (ok: a graceful stop).
@@ -64,9 +64,10 @@ class RealProcess {
   /// Also after Run(). Why the latest connection attempt to `node` failed ("wrong cluster: ..."), empty if it did not:
   /// lets a tool explain an unreachable cluster. kVersionMismatch and kWrongTarget will not heal by waiting.
   Status LastConnectError(NodeId node) const;
-  /// Also after Run(). Who last answered at the address of `node`, even if that was another cluster or node than
-  /// expected; nullopt if nobody has.
-  std::optional<std::pair<ClusterId, NodeId>> LastAnswerer(NodeId node) const;
+  /// Who has answered `client` at the address of `node` since the last such question, even if that was another cluster
+  /// or node than expected. If nobody has, why the latest attempt to connect failed. From the loop's thread. Requires:
+  /// `client` is a result of AddClient.
+  Result<std::pair<ClusterId, NodeId>> TakeAnswerer(const Runtime& client, NodeId node);
   /// Also after Run(). Whether RequestStop was called, or a signal has done the same.
   bool stop_requested() const;
   /// What Run() returns or will return, from the moment when the node calls Process::Exit. From any thread.

@@ -35,8 +35,15 @@ constexpr TunableDuration kRepairInterval("timeout.server.repair_interval", seco
 /// Empty. Keeps StoreReport::refilling across restarts.
 constexpr char kRefillingFile[] = "REFILLING";
 
-/// A leader that moves during a survey can be counted twice, and hide a region without one: so two surveys must agree.
-/// It pauses after a survey, unless that ends with the answer yes. Suspends.
+/// The default if the placement driver does not say. Suspends.
+uint32_t ReadFullPercent(Runtime& runtime, PdClient& pd) {
+  const Deadline deadline = Deadline::After(runtime.clock.Now(), ClusterSurvey::kPatience);
+  ClusterSettings settings = ReadSettings(pd, deadline).value_or(ClusterSettings());
+  return ParseDigits<uint32_t>(settings["full_percent"]).value_or(PdConfig().full_percent);
+}
+
+}  // namespace
+
 bool HoldsTwice(const ClusterSurvey::Parts& parts, FunctionRef<bool(const ClusterFindings&)> rule) {
   for (int surveys = 1;; ++surveys) {
     ClusterSurvey survey(parts);
@@ -48,15 +55,6 @@ bool HoldsTwice(const ClusterSurvey::Parts& parts, FunctionRef<bool(const Cluste
     if (!holds) return false;
   }
 }
-
-/// The default if the placement driver does not say. Suspends.
-uint32_t ReadFullPercent(Runtime& runtime, PdClient& pd) {
-  const Deadline deadline = Deadline::After(runtime.clock.Now(), ClusterSurvey::kPatience);
-  ClusterSettings settings = ReadSettings(pd, deadline).value_or(ClusterSettings());
-  return ParseDigits<uint32_t>(settings["full_percent"]).value_or(PdConfig().full_percent);
-}
-
-}  // namespace
 
 Dispensable AskIfDispensable(Runtime& runtime, const StoreConfig& config, RpcTransport& transport) {
   const std::optional<DriverHint> hint = FindDriver(runtime, config, {});

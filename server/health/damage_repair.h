@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "runtime/base/function_ref.h"
 #include "runtime/fiber/task.h"
 #include "server/page/cluster_survey.h"
 #include "server/store_config.h"
@@ -22,6 +23,10 @@ enum class Dispensable : uint8_t {
   kAfterMaintenance,  ///< Only while a store that is in maintenance keeps running.
   kYes,
 };
+
+/// A leader that moves during a survey can be counted twice, and hide a region without one: so two surveys must agree.
+/// It pauses after a survey, unless that ends with the answer yes. Suspends.
+bool HoldsTwice(const ClusterSurvey::Parts& parts, FunctionRef<bool(const ClusterFindings&)> rule);
 
 /// For StoreDirectoryOptions::may_quarantine: whether the cluster does without this store's replicas. The store must
 /// not be serving, so that of two stores which ask at once, at least one finds the other missing. For the same reason,

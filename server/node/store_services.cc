@@ -9,6 +9,7 @@
 #include "runtime/log.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
+#include "server/join/founding_mark.h"
 #include "server/store/lease_settings_check.h"
 #include "server/store/raw/read_budget.h"
 #include "storage/store_directory.h"
@@ -206,6 +207,7 @@ StoreServices::RegionsStarted StoreServices::StartRegions() {
   data_.traffic().RegisterAt(server_);
   if (has_cluster_methods()) {
     process_.RegisterAt(server_);
+    joining::ServeFoundingMark(server_, runtime_, config_, data_.store());
     space_.RegisterAt(server_);
     maintenance_.RegisterAt(server_);
     fitness_.RegisterAt(server_);

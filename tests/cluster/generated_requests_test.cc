@@ -33,6 +33,7 @@ std::map<RpcMethod, std::string> UngeneratedMethods() {
   const std::string changes_cluster = "it changes the cluster, which invariants must know of: ";
   return {
       {KvMethod::kInitialise, changes_cluster + "every run begins with it"},
+      {ClusterMethod::kAdopt, changes_cluster + "the scenario joining sends it"},
       {PdAdminMethod::kServiceSafePoint, changes_cluster + "the workload safe-points sends it"},
       {PdAdminMethod::kGcSafePoint, changes_cluster + "the workload safe-points sends it"},
       {PdAdminMethod::kCreateKeyspace, changes_cluster + "the workload metadata sends it"},

@@ -54,7 +54,7 @@ class Package(ClusterCase):
         self.assertEqual([path.stat().st_mode & 0o777 for path in (settings, data)], [0o750, 0o750])
         enabled = self.folder / "etc/systemd/system/multi-user.target.wants"
         enabled.mkdir(parents=True)
-        for unit in ("orrery@1", "orrery-host@db1", "other"):
+        for unit in ("orrery", "orrery@1", "orrery-host@db1", "other"):
             (enabled / f"{unit}.service").touch()
         for step in ("remove", "purge"):
             run("postrm", step)

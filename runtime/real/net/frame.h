@@ -20,6 +20,7 @@ constexpr uint32_t kProtocolVersion = 1;
 constexpr uint64_t kHelloMagic = 0x0a00'5952'4552'524fu;
 
 /// In the Hello of a caller that only wants to learn who answers. It is refused like any other cluster, but silently.
+/// A store with an empty data directory listens under it until it has joined a cluster.
 constexpr ClusterId kAnyCluster{UINT64_MAX};
 
 /// Who speaks. Wire form: magic u64, version u32, shard u32, cluster u64, node u64, boot u64, crc32c u32 of all that.

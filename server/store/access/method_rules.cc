@@ -209,6 +209,7 @@ constexpr RpcRuleRow kRpcRules[] = {
     {ClusterMethod::kStateHash, kForAdmins},
     {ClusterMethod::kEtcd, kForAdmins},
     {ClusterMethod::kReportRegions, kForStores},
+    {ClusterMethod::kAdopt, Audited(AuditMessage<clusterpb::AdoptRequest>)},
     {RedisMethod::kTell, kForStores},
     {RedisMethod::kPushes, kForStores},
     {RedisMethod::kForward, kForStores},

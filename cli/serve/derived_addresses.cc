@@ -1,4 +1,4 @@
-#include "cli/serve/tikv_address.h"
+#include "cli/serve/derived_addresses.h"
 
 #include <boost/asio/io_context.hpp>
 #include <set>
@@ -7,6 +7,7 @@
 #include "cli/common/input_file.h"
 #include "runtime/real/address.h"
 #include "runtime/real/real_disk.h"
+#include "server/reachable.h"
 #include "storage/store_ident.h"
 
 namespace orrery::cli {
@@ -17,8 +18,8 @@ constexpr char kTikvAddressFile[] = "TIKV_ADDRESS";
 constexpr int kFirstUserPort = 1024;
 constexpr int kUserPorts = 65536 - kFirstUserPort;
 /// Wide, so that stores on neighbouring ports do not try the same candidates.
-constexpr int kTikvPortStep = 100;
-constexpr int kTikvPortTries = 50;
+constexpr int kDerivedPortStep = 100;
+constexpr int kDerivedPortTries = 50;
 
 const ClusterStore* FirstTikvStore(const ClusterConfig& cluster) {
   for (const ClusterStore& store : cluster.stores) {
@@ -50,6 +51,27 @@ std::set<int> AssignedPorts(const ClusterConfig& cluster, const StoreConfig& con
   return ports;
 }
 
+/// `models` is the address at which `model` offers `service`.
+Result<std::string> ChooseAddress(const ClusterConfig& cluster, const StoreConfig& config, const ClusterStore& model,
+                                  const std::string& service, const std::string& models) {
+  // A port that the listed stores keep to their own machines, or open on all interfaces, is the same here.
+  const bool is_loopback =
+      models.starts_with("127.") || models.starts_with("localhost:") || models.starts_with("[::1]:");
+  const bool keeps_host = service != kTikvDoor && HostOfAddress(models) != HostOfAddress(model.address) &&
+                          (is_loopback || !IsReachable(models));
+  const std::string host = HostOfAddress(keeps_host ? models : config.address);
+  const int first = PortOfAddress(config.address) + PortOfAddress(models) - PortOfAddress(model.address);
+  const std::set<int> assigned = AssignedPorts(cluster, config);
+  boost::asio::io_context io;
+  for (int i = 0; i < kDerivedPortTries; ++i) {
+    const int port = kFirstUserPort + (first + i * kDerivedPortStep - kFirstUserPort + 2 * kUserPorts) % kUserPorts;
+    std::string address = host + ":" + std::to_string(port);
+    // Other errors concern the host, and are reported when the store listens at its own address.
+    if (!assigned.contains(port) && BindAndListen(io, address).code() != StatusCode::kAlreadyExists) return address;
+  }
+  return Status(StatusCode::kAlreadyExists, "found no free port: specify --" + service + "-address");
+}
+
 /// Empty if there is none.
 std::string RememberedTikvAddress(const StoreConfig& config, const std::string& directory) {
   std::istringstream line(ReadInputFile(directory + "/" + kTikvAddressFile).value_or(""));
@@ -72,17 +94,23 @@ Result<std::string> ChooseTikvAddress(const ClusterConfig& cluster, const StoreC
   if (std::string remembered = RememberedTikvAddress(config, directory); !remembered.empty()) return remembered;
   const ClusterStore* model = FirstTikvStore(cluster);
   ORRERY_ASSERT(model != nullptr);
-  const int first =
-      PortOfAddress(config.address) + PortOfAddress(model->doors.at(kTikvDoor)) - PortOfAddress(model->address);
-  const std::set<int> assigned = AssignedPorts(cluster, config);
-  boost::asio::io_context io;
-  for (int i = 0; i < kTikvPortTries; ++i) {
-    const int port = kFirstUserPort + (first + i * kTikvPortStep - kFirstUserPort + 2 * kUserPorts) % kUserPorts;
-    std::string address = HostOfAddress(config.address) + ":" + std::to_string(port);
-    // Other errors concern the host, and are reported when the store listens at its own address.
-    if (!assigned.contains(port) && BindAndListen(io, address).code() != StatusCode::kAlreadyExists) return address;
+  return ChooseAddress(cluster, config, *model, kTikvDoor, model->doors.at(kTikvDoor));
+}
+
+Status DeriveOtherAddresses(const ClusterConfig& cluster, const std::set<std::string>& closed, StoreConfig& config) {
+  for (const ClusterStore& model : cluster.stores) {
+    if (model.shard != 0) continue;
+    if (config.status_address.empty() && !model.status_address.empty() && !closed.contains(kStatusService)) {
+      ORRERY_ASSIGN_OR_RETURN(config.status_address,
+                              ChooseAddress(cluster, config, model, kStatusService, model.status_address));
+    }
+    for (const auto& [door, address] : model.doors) {
+      if (door == kTikvDoor || config.doors.contains(door) || closed.contains(door)) continue;
+      ORRERY_ASSIGN_OR_RETURN(std::string chosen, ChooseAddress(cluster, config, model, door, address));
+      config.doors[door] = std::move(chosen);
+    }
   }
-  return Status(StatusCode::kAlreadyExists, "found no free port for TiKV clients: specify --tikv-address");
+  return Status::Ok();
 }
 
 Status RememberTikvAddress(const StoreConfig& config, const std::string& directory) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "server/store_config.h"
@@ -19,5 +20,12 @@ Result<std::string> ChooseTikvAddress(const ClusterConfig& cluster, const StoreC
 /// Records the store's TiKV address for later starts, unless the start will be refused for an empty directory. The
 /// errors of the disk. Blocking. Requires: the caller holds the directory's lock.
 Status RememberTikvAddress(const StoreConfig& config, const std::string& directory);
+
+inline constexpr char kStatusService[] = "status";
+
+/// Gives a store that the cluster's file does not list a status address, a Redis address and those of the placement
+/// driver, as far as a listed store has them and `closed` does not name them. Each is chosen as by ChooseTikvAddress,
+/// but anew at every start. kAlreadyExists if no port is free. Blocking.
+Status DeriveOtherAddresses(const ClusterConfig& cluster, const std::set<std::string>& closed, StoreConfig& config);
 
 }  // namespace orrery::cli

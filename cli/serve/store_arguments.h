@@ -1,0 +1,42 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "server/store_config.h"
+
+namespace orrery::cli {
+
+/// In place of an address: that port stays closed.
+inline constexpr char kNoAddress[] = "none";
+
+/// The command line of `orrery store` and `orrery pd`. Empty strings were not given.
+struct StoreArguments {
+  std::string config_path;
+  bool has_config_flag = false;
+  uint64_t id = 0;  ///< 0: not given.
+  bool is_new = false;
+  std::string new_marker;
+  bool only_pd = false;  ///< `orrery pd`.
+  std::string join;      ///< A list of addresses.
+  std::string advertise;
+  std::string certificates;
+  std::vector<std::string> settings;  ///< KEY=VALUE.
+  bool rejoins = false;
+  std::string address;
+  std::string listen_address;
+  std::vector<std::string> labels;  ///< NAME=VALUE.
+  std::string status_address;
+  Doors client_addresses;
+  std::string data_directory;
+  encryption::KeySource keys;  ///< Empty: those of the cluster's file.
+  std::string log_path;
+  std::string slow_log_path;
+  bool heap_profile = false;
+  std::string log_level = "info";
+  std::string log_format = "text";
+  uint32_t share = 0;  ///< 0: not given.
+};
+
+}  // namespace orrery::cli

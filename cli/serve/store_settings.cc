@@ -1,0 +1,277 @@
+#include "cli/serve/store_settings.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <sstream>
+#include <string_view>
+#include <utility>
+
+#include "cli/common/checks.h"
+#include "cli/common/cluster_file.h"
+#include "cli/common/endpoints.h"
+#include "cli/common/environment.h"
+#include "cli/common/input_file.h"
+#include "server/redis/cluster/door_name.h"
+#include "server/table_reader.h"
+
+namespace orrery::cli {
+namespace {
+
+constexpr int kDefaultStatusPort = 7780;
+constexpr std::pair<const char*, int> kDefaultDoorPorts[] = {
+    {kRedisDoor, 6379}, {kTikvDoor, 20160}, {kPdDoor, 2379}, {kPdRawDoor, 2389}, {kPdV2Door, 2399}};
+constexpr uint32_t kJoinedCopies = 3;  ///< Of each region, and of the placement driver.
+
+Status WrongSetting(std::string message) {
+  return {StatusCode::kInvalidArgument, std::move(message)};
+}
+
+std::string WithoutBlanks(std::string_view text) {
+  constexpr std::string_view kBlanks = " \t\r";
+  text.remove_prefix(std::min(text.size(), text.find_first_not_of(kBlanks)));
+  return std::string(text.substr(0, text.find_last_not_of(kBlanks) + 1));
+}
+
+/// Splits at each of `separators` that is not within quotes, and leaves out empty parts.
+std::vector<std::string> SplitVariable(std::string_view text, std::string_view separators) {
+  std::vector<std::string> parts(1);
+  char quote = 0;
+  bool is_escaped = false;
+  for (const char c : text) {
+    if (quote == 0 && separators.find(c) != std::string_view::npos) {
+      parts.emplace_back();
+      continue;
+    }
+    parts.back() += c;
+    if (std::exchange(is_escaped, false)) continue;
+    is_escaped = quote == '"' && c == '\\';
+    if (c == quote) {
+      quote = 0;
+    } else if (quote == 0 && (c == '"' || c == '\'')) {
+      quote = c;
+    }
+  }
+  for (std::string& part : parts) part = WithoutBlanks(part);
+  std::erase(parts, "");
+  return parts;
+}
+
+Status ReadEnvironment(StoreArguments& arguments) {
+  const auto fill = [](std::string& value, const char* variable) {
+    if (value.empty()) value = EnvironmentValue(variable);
+  };
+  if (arguments.address.empty()) fill(arguments.advertise, "ORRERY_ADVERTISE");
+  fill(arguments.certificates, kCertificatesVariable);
+  fill(arguments.data_directory, "ORRERY_DATA_DIR");
+  fill(arguments.listen_address, "ORRERY_LISTEN_ADDRESS");
+  if (const std::string& local = arguments.listen_address; !local.empty() && !WrongAddress(local).empty()) {
+    return WrongSetting("ORRERY_LISTEN_ADDRESS: " + WrongAddress(local));
+  }
+  const std::vector<std::string> settings = SplitVariable(EnvironmentValue("ORRERY_SET"), ";\n");
+  arguments.settings.insert(arguments.settings.begin(), settings.begin(), settings.end());
+  std::vector<std::string> labels = SplitVariable(EnvironmentValue("ORRERY_LABELS"), ",");
+  // A template may fill in a zone that the machine does not have.
+  std::erase_if(labels, [](const std::string& label) { return label.ends_with('='); });
+  arguments.labels.insert(arguments.labels.begin(), labels.begin(), labels.end());
+  const std::string rejoin = EnvironmentValue("ORRERY_REJOIN");
+  if (!rejoin.empty() && rejoin != "true" && rejoin != "false") {
+    return WrongSetting(fmt::format("ORRERY_REJOIN is \"{}\": set it to true or false", Printable(rejoin)));
+  }
+  arguments.rejoins = arguments.rejoins || rejoin == "true";
+  return Status::Ok();
+}
+
+/// A name may stand for an address that the machine lacks, or on Debian for one of the loopback.
+Status ReadAdvertised(StoreArguments& arguments, int default_port) {
+  if (arguments.advertise.empty()) return Status::Ok();
+  arguments.address = WithDefaultPort(arguments.advertise, default_port);
+  if (const std::string wrong = AddressCheck()(arguments.address); !wrong.empty()) {
+    return WrongSetting("--advertise or ORRERY_ADVERTISE: " + wrong);
+  }
+  const HostPort parts = ParseAddress(arguments.address).value();
+  if (arguments.listen_address.empty() && parts.host != "localhost" && !ParseNumericAddress(arguments.address).ok()) {
+    arguments.listen_address = "0.0.0.0:" + parts.port;
+  }
+  return Status::Ok();
+}
+
+Status DeriveDefaultPorts(StoreArguments& arguments) {
+  const size_t colon = arguments.address.rfind(':');
+  const int shift = std::stoi(arguments.address.substr(colon + 1)) - kDefaultStorePort;
+  const auto derive = [&](std::string& address, const std::string& name, int usual) {
+    constexpr int kPortMax = 65535;
+    if (!address.empty()) return Status::Ok();
+    address = arguments.address.substr(0, colon + 1) + std::to_string(usual + shift);
+    if (usual + shift >= 1 && usual + shift <= kPortMax) return Status::Ok();
+    return WrongSetting(
+        fmt::format("--advertise {} shifts port {} to {}: choose a port nearer to {}, or give --{}-address",
+                    arguments.address, usual, usual + shift, kDefaultStorePort, name));
+  };
+  ORRERY_RETURN_IF_ERROR(derive(arguments.status_address, "status", kDefaultStatusPort));
+  for (const auto& [door, port] : kDefaultDoorPorts) {
+    ORRERY_RETURN_IF_ERROR(derive(arguments.client_addresses[door], door, port));
+  }
+  return Status::Ok();
+}
+
+Status CheckJoinFlags(const StoreArguments& arguments) {
+  if (arguments.address.empty()) {
+    return WrongSetting("--join needs --advertise or ORRERY_ADVERTISE: the name by which others reach this machine");
+  }
+  if (arguments.data_directory.empty()) {
+    return WrongSetting("--join needs --data-dir or ORRERY_DATA_DIR: an existing directory for this store's data");
+  }
+  if (!arguments.new_marker.empty() || arguments.is_new != (arguments.id != 0)) {
+    return WrongSetting(
+        "with --join, a store gets its id from the cluster: omit --id, --new and --new-if, or give --id and --new "
+        "together to replace a store whose disk is lost");
+  }
+  return Status::Ok();
+}
+
+/// Requires: `section` is absent or a table.
+toml::table& SectionOf(toml::table& root, std::string_view section) {
+  return *root.emplace<toml::table>(section).first->second.as_table();
+}
+
+Status ApplySetting(const std::string& setting, toml::table& root) {
+  const size_t equals = setting.find('=');
+  const std::string key = WithoutBlanks(std::string_view(setting).substr(0, equals));
+  if (equals == std::string::npos || key.empty()) {
+    return WrongSetting(fmt::format("--set \"{}\" is not KEY=VALUE, such as auth.required=true", Printable(setting)));
+  }
+  if (key == "placement.split_keys" || key == "placement.raw_split_keys") {
+    return WrongSetting("--set " + key + " has no effect on a store: use `orrery ctl region split`");
+  }
+  const size_t dot = key.find('.');
+  const std::string first = key.substr(0, dot);
+  if (first == "cluster_id" || first == "store") {
+    return WrongSetting("--set " + Printable(key) + " is not a setting: a store's own addresses and labels have flags");
+  }
+  if (dot == std::string::npos ? key != "name" : first == "name") {
+    return WrongSetting("--set " + Printable(key) + ": unknown key; write it with its section, as in auth.required");
+  }
+  toml::table& table = dot == std::string::npos ? root : SectionOf(root, first);
+  const std::string name = dot == std::string::npos ? key : key.substr(dot + 1);
+  const std::string text = WithoutBlanks(std::string_view(setting).substr(equals + 1));
+  const Result<toml::table> parsed = ParseToml("value = " + text, "");
+  if (parsed.ok() && parsed->size() == 1) {
+    parsed->get("value")->visit([&](const auto& value) { table.insert_or_assign(name, value); });
+  } else {
+    table.insert_or_assign(name, text);
+  }
+  return Status::Ok();
+}
+
+/// The parser judges a store that serves on all the ports that this one does.
+void AddStandIn(const StoreArguments& arguments, toml::table& root) {
+  toml::table store;
+  store.insert("id", 1);
+  store.insert("address", "stand-in:1");
+  store.insert("roles", toml::array("store", "pd"));
+  for (const auto& [door, address] : arguments.client_addresses) {
+    if (door != kRedisDoor && address != kNoAddress) store.insert_or_assign("tikv_address", "stand-in:2");
+  }
+  toml::array stores;
+  stores.push_back(std::move(store));
+  root.insert_or_assign("store", std::move(stores));
+  root.insert_or_assign("cluster_id", 1);
+}
+
+/// Probes and passwords work without a client certificate, unless the operator says otherwise.
+Status CompleteAccessControl(toml::table& root) {
+  if (!root.at_path("auth.required").value_or(false)) return Status::Ok();
+  if (!root.contains("cluster_tls")) {
+    return WrongSetting(
+        "--set auth.required=true needs --certificates: certificates identify the stores and the users");
+  }
+  if (!root.at_path("tls.directory")) return Status::Ok();
+  toml::array ports;
+  if (root.at_path("tls.status").value_or(false)) ports.push_back("status");
+  ports.push_back("redis");
+  SectionOf(root, "tls").insert("optional_at", std::move(ports));
+  return Status::Ok();
+}
+
+/// `root` is the cluster file, which is valid by itself, or empty.
+Result<ClusterConfig> Configure(toml::table& root, const StoreArguments& arguments, bool joins) {
+  const bool has_file = !root.empty();
+  if (joins) AddStandIn(arguments, root);
+  if (!has_file) SectionOf(root, "placement").insert("pd_members", kJoinedCopies);
+  if (!arguments.certificates.empty()) {
+    SectionOf(root, "cluster_tls").insert_or_assign("directory", arguments.certificates);
+    SectionOf(root, "tls").insert_or_assign("directory", arguments.certificates);
+    SectionOf(root, "tls").insert("status", true);
+  }
+  for (const std::string& setting : arguments.settings) ORRERY_RETURN_IF_ERROR(ApplySetting(setting, root));
+  if (!has_file) ORRERY_RETURN_IF_ERROR(CompleteAccessControl(root));
+  std::ostringstream text;
+  text << root;
+  Result<ClusterConfig> cluster = ParseClusterConfig(text.str(), "");
+  if (cluster.ok()) return cluster;
+  // The line is one of a text that the operator has never seen.
+  const std::string_view message = cluster.status().message();
+  const size_t place_end = message.find(": ");
+  const std::string what(place_end == std::string_view::npos ? message : message.substr(place_end + 2));
+  return WrongSetting("--set " + what + (what.ends_with("unknown key") ? "; see docs/reference/configuration.md" : ""));
+}
+
+}  // namespace
+
+void StoreSettings::TakePlace(const joining::Place& place) {
+  arguments.id = place.store.value();
+  arguments.is_new = false;
+  cluster.cluster = place.cluster;
+  cluster.stores.clear();
+  for (const StoreAddress& each : place.known.stores) {
+    if (!each.address.empty()) cluster.stores.push_back({.id = each.store, .address = each.address});
+  }
+  cluster.placement.members = place.known.drivers;
+  if (states_replicas) return;
+  const size_t stores = std::max(place.known.drivers.size(), place.known.stores.size());
+  cluster.placement.replicas = static_cast<uint32_t>(std::min<size_t>(kJoinedCopies, stores));
+}
+
+bool Joins(const StoreArguments& given) {
+  if (given.only_pd) return false;
+  return !given.join.empty() || (!given.has_config_flag && !EnvironmentValue(kJoinVariable).empty());
+}
+
+Result<StoreSettings> LoadStoreSettings(const StoreArguments& given) {
+  StoreSettings settings{.arguments = given, .join = {}, .cluster = {}};
+  StoreArguments& arguments = settings.arguments;
+  const bool joins = Joins(given);
+  const bool has_file = !joins || given.has_config_flag || !EnvironmentValue(kConfigVariable).empty();
+  int default_port = kDefaultStorePort;
+  if (has_file) {
+    ORRERY_ASSIGN_OR_RETURN(settings.cluster, LoadClusterFile(given.config_path));
+    const std::string& first = settings.cluster.stores.front().address;
+    default_port = std::stoi(first.substr(first.rfind(':') + 1));
+  }
+  if (!given.only_pd && (joins || settings.cluster.Find(StoreId(given.id)) == nullptr)) {
+    ORRERY_RETURN_IF_ERROR(ReadEnvironment(arguments));
+  }
+  ORRERY_RETURN_IF_ERROR(ReadAdvertised(arguments, joins ? kDefaultStorePort : default_port));
+  if (joins) {
+    Result<std::vector<std::string>> join =
+        ParseStoreAddresses(given.join.empty() ? EnvironmentValue(kJoinVariable) : given.join);
+    ORRERY_RETURN_IF_ERROR(join.status().Wrap("--join or ORRERY_JOIN"));
+    settings.join = *std::move(join);
+    ORRERY_RETURN_IF_ERROR(CheckJoinFlags(arguments));
+    ORRERY_RETURN_IF_ERROR(DeriveDefaultPorts(arguments));
+  } else if (given.rejoins) {
+    return WrongSetting("--rejoin needs --join: a store of a cluster file gets a new id through --id and --new");
+  }
+  if (!joins && arguments.settings.empty() && arguments.certificates.empty()) return settings;
+  toml::table root;
+  if (has_file) {
+    ORRERY_ASSIGN_OR_RETURN(const std::string text, ReadTextFile(given.config_path));
+    ORRERY_ASSIGN_OR_RETURN(root, ParseToml(text, given.config_path));
+  }
+  ORRERY_ASSIGN_OR_RETURN(settings.cluster, Configure(root, arguments, joins));
+  settings.states_replicas = static_cast<bool>(root.at_path("placement.replicas"));
+  return settings;
+}
+
+}  // namespace orrery::cli

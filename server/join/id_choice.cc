@@ -1,0 +1,141 @@
+#include "server/join/id_choice.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "api/kv_api.h"
+#include "runtime/address_book.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
+#include "runtime/runtime.h"
+#include "server/health/damage_repair.h"
+#include "server/health/rebuild_rules.h"
+
+namespace orrery::joining {
+namespace {
+
+constexpr Duration kDriverPatience = seconds(4);
+
+/// Also enters their addresses.
+std::vector<StoreId> IntroduceStores(const ClusterLine& line, const std::vector<StoreAddress>& stores) {
+  std::vector<StoreId> ids;
+  for (const StoreAddress& each : stores) {
+    if (!each.address.empty()) line.runtime.addresses.Set(NodeIdOf(each.store), each.address);
+    ids.push_back(each.store);
+  }
+  return ids;
+}
+
+Status DriverIsSilent(ClusterId cluster, const Status& why) {
+  if (why.code() == StatusCode::kVersionMismatch) {
+    return {why.code(), fmt::format("cluster {} has no placement driver to give out ids: start this store from that "
+                                    "cluster's file, and add it with `orrery ctl add`",
+                                    cluster.value())};
+  }
+  // The details of a timeout change with every attempt, and would fill the log.
+  const bool is_timeout = why.code() == StatusCode::kTimeout || why.code() == StatusCode::kUnknownOutcome;
+  return {
+      StatusCode::kUnavailable,
+      fmt::format("the placement driver of cluster {} does not answer{}: start a majority of its members with their "
+                  "data directories mounted, or repeat `orrery ctl init` if that was interrupted",
+                  cluster.value(), is_timeout ? "" : fmt::format(" ({})", why.message()))};
+}
+
+}  // namespace
+
+IdChoice::IdChoice(const ClusterLine& line, ClusterId cluster, const std::vector<StoreAddress>& stores,
+                   std::string address)
+    : line_(line),
+      cluster_(cluster),
+      address_(std::move(address)),
+      pd_(line.runtime, line.rpc, IntroduceStores(line, stores)) {}
+
+Deadline IdChoice::Soon() const {
+  return Deadline::After(line_.runtime.clock.Now(), kDriverPatience);
+}
+
+Status IdChoice::Look() {
+  Result<PdOverview> overview = pd_.Overview(Soon());
+  if (!overview.ok()) return DriverIsSilent(cluster_, overview.status());
+  // Only a leader that has a majority answers this.
+  const Result<Bytes> answer = pd_.Ask(KvMethod::kMembers, Encode(ChecksumRequest{.region = kPdRegion}), Soon());
+  if (!answer.ok()) return DriverIsSilent(cluster_, answer.status());
+  ORRERY_ASSIGN_OR_RETURN(MembersResponse members, Decode<MembersResponse>(*answer));
+  overview_ = *std::move(overview);
+  members_ = std::move(members.members);
+  return Status::Ok();
+}
+
+const StoreOverview* IdChoice::Find(StoreId store) const {
+  const auto found = std::ranges::find(overview_.stores, store, &StoreOverview::store);
+  return found == overview_.stores.end() ? nullptr : &*found;
+}
+
+StoreId IdChoice::OwnerOfAddress() const {
+  for (const StoreOverview& store : overview_.stores) {
+    if (store.address == address_ && store.condition() != StoreCondition::kTombstone) return store.store;
+  }
+  // A founder may have lost its disk before it could register.
+  for (const Member& member : members_) {
+    if (member.address == address_ && Find(member.store) == nullptr) return member.store;
+  }
+  return {};
+}
+
+Status IdChoice::CheckMayReplace(StoreId store) {
+  // Then it can only be a member of the placement driver, which has answered without it.
+  if (Find(store) == nullptr || overview_.regions.empty()) return Status::Ok();
+  std::string obstacle = "not every region has a leader";
+  const auto is_dispensable = [&](const ClusterFindings& findings) {
+    const StoreFindings* const found = findings.Find(store);
+    if (found != nullptr && found->reached.ok()) {
+      obstacle = "another process runs as that store";
+      return false;
+    }
+    const std::vector<std::string> obstacles = ObstaclesToStopping(findings, store, Departure::kFailure);
+    if (!obstacles.empty()) obstacle = obstacles.front();
+    return IsDispensable(findings, store, Departure::kFailure);
+  };
+  if (HoldsTwice({.runtime = line_.runtime, .store = nullptr, .rpc = line_.rpc, .pd = &pd_}, is_dispensable)) {
+    return Status::Ok();
+  }
+  ORRERY_PROBE(line_.runtime.probes, "server.join.store_still_needed");
+  return {StatusCode::kUnavailable,
+          fmt::format("{0} is the address of store {1}, whose data is not in this directory and is still needed ({2}): "
+                      "mount its disk, or, if that is lost for good, start once with --id {1} --new",
+                      address_, store.value(), obstacle)};
+}
+
+Result<StoreId> IdChoice::ChooseId() {
+  if (const StoreId owner = OwnerOfAddress(); owner.valid()) {
+    ORRERY_RETURN_IF_ERROR(CheckMayReplace(owner));
+    ORRERY_PROBE(line_.runtime.probes, "server.join.id_taken_over");
+    return owner;
+  }
+  while (true) {
+    const Result<uint64_t> id = pd_.GetIds(1, Soon());
+    if (!id.ok()) return DriverIsSilent(cluster_, id.status());
+    // A cluster file may have given it to a store.
+    const StoreId store(*id);
+    if (Find(store) != nullptr || std::ranges::count(members_, store, &Member::store) > 0) continue;
+    ORRERY_PROBE(line_.runtime.probes, "server.join.new_id");
+    return store;
+  }
+}
+
+Place IdChoice::PlaceOf(StoreId store) const {
+  Place place{.cluster = cluster_, .store = store, .known = {}};
+  for (const Member& member : members_) {
+    if (member.role != MemberRole::kLearner) place.known.drivers.push_back(member.store);
+    if (!member.address.empty()) place.SetAddress(member.store, member.address);
+  }
+  for (const StoreOverview& each : overview_.stores) {
+    if (each.condition() != StoreCondition::kTombstone) place.SetAddress(each.store, each.address);
+  }
+  place.SetAddress(store, "");
+  return place;
+}
+
+}  // namespace orrery::joining

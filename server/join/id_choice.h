@@ -1,0 +1,46 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "client/pd_client.h"
+#include "server/join/dialer.h"
+#include "server/join/directory.h"
+
+namespace orrery::joining {
+
+/// Asks a placement driver which id a process may take. All functions but the accessors suspend. Unless they say
+/// otherwise, their errors are worth another try, and are sentences for the operator.
+class IdChoice {
+ public:
+  /// `stores` is not empty, and names stores of `cluster` through which the placement driver may be found. `address`
+  /// is the one that this process advertises.
+  IdChoice(const ClusterLine& line, ClusterId cluster, const std::vector<StoreAddress>& stores, std::string address);
+
+  /// Reads the stores and the members. The other functions require that it has succeeded. kVersionMismatch: the cluster
+  /// has no placement driver.
+  Status Look();
+
+  /// Null unless it has registered.
+  const StoreOverview* Find(StoreId store) const;
+  /// The store that has this process's address and was not removed; invalid if there is none.
+  StoreId OwnerOfAddress() const;
+  /// Ok if the cluster keeps every majority without the directory that `store` has had so far.
+  Status CheckMayReplace(StoreId store);
+  /// The owner's id if it may be replaced, and a new one if the address has no owner.
+  Result<StoreId> ChooseId();
+  /// A provisional one.
+  Place PlaceOf(StoreId store) const;
+
+ private:
+  Deadline Soon() const;
+
+  const ClusterLine line_;
+  const ClusterId cluster_;
+  const std::string address_;
+  PdClient pd_;
+  PdOverview overview_;
+  std::vector<Member> members_;
+};
+
+}  // namespace orrery::joining
