@@ -40,6 +40,7 @@ orrery_library(orrery_faults
     invariants/memory_invariant.cc invariants/slow_store_invariant.cc invariants/snapshot_cost_invariant.cc invariants/request_invariant.cc invariants/trouble_log.cc
     invariants/stop_permit_invariant.cc
     history/application.cc history/archivist.cc history/feed_copy.cc history/history_drill.cc history/lineage.cc
+    joining/joining_drill.cc joining/machines.cc
     recovery/backup_drill.cc recovery/offline_tool.cc recovery/recovered_cluster.cc recovery/recovery_drill.cc
     recovery/write_ledger.cc
     run/client_setup.cc run/determinism.cc run/findings.cc

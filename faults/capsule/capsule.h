@@ -60,6 +60,7 @@ struct CapsuleCluster {
   bool encrypted = false;            ///< Stores encrypt their disks (ClusterShape).
   bool finalized = false;            ///< The cluster version is raised at the founding (ClusterShape).
   bool loses_majority = false;       ///< The run ends with a RecoveryDrill. Needs `placement`.
+  bool joins = false;                ///< The run ends with a JoiningDrill.
   /// Every knob of the stores by name, as faults/scenario/knobs.h lists them. A knob that is left out is what
   /// DrawStoreOptions gives without drawing.
   std::map<std::string, int64_t, std::less<>> knobs;

@@ -126,6 +126,7 @@ void WriteRun(Writer& out, const Capsule& capsule) {
   if (capsule.cluster.options_seed != 0) out.Line("options_seed = {}", capsule.cluster.options_seed);
   if (capsule.cluster.finalized) out.Line("finalized = {}", true);
   if (capsule.cluster.loses_majority) out.Line("loses_majority = {}", true);
+  if (capsule.cluster.joins) out.Line("joins = {}", true);
   if (capsule.cluster.slice_units != 0) out.Line("slice_units = {}", capsule.cluster.slice_units);
   if (capsule.cluster.encrypted) out.Line("encrypted = true");
   if (capsule.cluster.knobs.empty()) return;

@@ -197,6 +197,7 @@ class CapsuleParser {
     cluster.slice_units = reader.Number<uint32_t>("slice_units", 0, 0, 1000);
     cluster.encrypted = reader.Flag("encrypted", false);
     cluster.finalized = reader.Flag("finalized", false);
+    cluster.joins = reader.Flag("joins", false);
     cluster.loses_majority = reader.Flag("loses_majority", false);
     if (cluster.loses_majority && !cluster.placement) {
       reader.Complain(reader.NodeOf("loses_majority"), "loses_majority", "needs placement");

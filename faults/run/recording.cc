@@ -44,6 +44,7 @@ void Recording::Begin(const RunPlan& plan) {
                       .encrypted = encrypted,
                       .finalized = finalized,
                       .loses_majority = plan.loses_majority,
+                      .joins = plan.joins,
                       .knobs = NamedKnobs(options)};
   capsule_.safety = plan.safety;
   capsule_.liveness_limit = plan.liveness_limit;

@@ -21,6 +21,7 @@
 #include "faults/invariants/outcome_watch.h"
 #include "faults/invariants/slow_store_invariant.h"
 #include "faults/invariants/snapshot_cost_invariant.h"
+#include "faults/joining/joining_drill.h"
 #include "faults/module/module_workload.h"
 #include "faults/readback/read_back.h"
 #include "faults/recovery/recovery_drill.h"
@@ -166,6 +167,9 @@ class Simulation {
     stop_clients_ = true;
     if (plan_.safety_only) {
       if (Settle() && Finish()) Compare();
+      if (plan_.joins && !failure_ && !Broken()) {
+        failure_ = joining_.emplace(cluster_, random_.Split("joining")).Run(plan_.liveness_limit);
+      }
       return;
     }
     if (plan_.shape.clients > 0) writer_.Start();
@@ -552,6 +556,7 @@ class Simulation {
   OutcomeWatch outcomes_;
   SteadyWriter writer_;
   RecoveryDrill drill_{cluster_, executor_, plan_.shape, random_.Split("recovery")};
+  std::optional<JoiningDrill> joining_;
   MemoryInvariant memory_{cluster_};
   SlowStoreInvariant slow_stores_{cluster_};
   SnapshotCostInvariant snapshot_costs_{cluster_};

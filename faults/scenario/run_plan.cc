@@ -111,6 +111,13 @@ void FitShapeToAccess(RunPlan& plan) {
   }
 }
 
+/// The drill moves disks between nodes, whose master keys would stay behind.
+void FitToJoining(RunPlan& plan) {
+  if (!plan.joins) return;
+  plan.shape.encrypted = false;
+  plan.safety_only = true;
+}
+
 /// Every subset of the dimensions comes as often as any other.
 bool HasDimension(const Random& random, const std::string& dimension) {
   return dimension.empty() || !random.Split(dimension).Chance(0.5);
@@ -247,6 +254,7 @@ RunPlan DrawPlan(const Scenario& written, const sim::ChoiceOptions& choices) {
                .events_max = scenario.events_max,
                .safety_events = scenario.safety_events,
                .loses_majority = scenario.loses_majority,
+               .joins = scenario.joins,
                .workloads = scenario.workloads,
                .faults = scenario.faults};
   // Of its own for each scenario, so that one seed of seven scenarios is seven clusters, not one seven times.
@@ -297,6 +305,7 @@ RunPlan DrawPlan(const Scenario& written, const sim::ChoiceOptions& choices) {
     DrawFeatures(random.Split(own).Split("features"), written.generation.has_value(), plan);
   }
   FitShapeToAccess(plan);
+  FitToJoining(plan);
   return plan;
 }
 
@@ -309,6 +318,7 @@ RunPlan PlanOf(const Capsule& capsule, const sim::ChoiceOptions& choices, std::s
                .events_max = capsule.events_max,
                .safety_only = capsule.safety_only,
                .loses_majority = capsule.cluster.loses_majority,
+               .joins = capsule.cluster.joins,
                .capsule = &capsule};
   for (const CapsuleWorkload& workload : capsule.workloads) {
     plan.workloads.push_back(WorkloadPlan{.name = workload.name, .options = workload.options});
@@ -332,6 +342,7 @@ RunPlan PlanOf(const Capsule& capsule, const sim::ChoiceOptions& choices, std::s
   ORRERY_ASSERT_THAT(options.ok(), options.status().ToString());  // The capsule was validated.
   plan.shape.options = *std::move(options);
   FitShapeToAccess(plan);
+  FitToJoining(plan);
   return plan;
 }
 

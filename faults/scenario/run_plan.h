@@ -24,6 +24,7 @@ struct RunPlan {
   /// collection or sleep.
   bool safety_only = false;
   bool loses_majority = false;  ///< A RecoveryDrill takes the place of the liveness phase.
+  bool joins = false;           ///< A JoiningDrill follows, and `safety_only` is set.
   std::vector<WorkloadPlan> workloads;
   /// Drawn anew while it runs; empty for a capsule.
   std::vector<FaultPlan> faults;

@@ -72,6 +72,8 @@ Status ReadCluster(TableReader& root, std::string_view file, Scenario& scenario)
   if (scenario.loses_majority && !scenario.placement) {
     reader.Complain(*table, "loses_majority", "needs cluster.placement");
   }
+  scenario.joins = reader.Flag("joins", scenario.joins);
+  if (scenario.joins && scenario.loses_majority) reader.Complain(*table, "joins", "excludes cluster.loses_majority");
   scenario.lying_fsync = reader.Flag("lying_fsync", scenario.lying_fsync);
   ReadDeployment(reader, scenario);
   return reader.FinishListingKeys();

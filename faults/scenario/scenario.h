@@ -94,6 +94,7 @@ struct Scenario {
   bool cold = false;             ///< In every run most reads wait for the disk, not only in some.
   bool lying_fsync = false;      ///< Disks whose fsync does nothing: a canary, a run that must fail.
   bool loses_majority = false;   ///< The run ends with a RecoveryDrill. Needs `placement`.
+  bool joins = false;            ///< The run ends with a JoiningDrill. Excludes `loses_majority`.
   std::vector<WorkloadPlan> workloads;
   std::vector<FaultPlan> faults;
   std::optional<Generation> generation;

@@ -62,6 +62,8 @@ Result<ServePlan> DrawServePlan(const ServeSetup& setup, const std::string& file
     return Status(StatusCode::kInvalidArgument,
                   file + ": serve needs a scenario with cluster.placement and without cluster.loses_majority");
   }
+  if (scenario.joins)
+    return Status(StatusCode::kInvalidArgument, file + ": serve needs a scenario without cluster.joins");
   if (!scenario.config_path.empty())
     ORRERY_RETURN_IF_ERROR(SetConfig(scenario, setup.config_text, scenario.config_path));
   scenario.name = setup.scenario_name;

@@ -1,0 +1,61 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "faults/joining/machines.h"
+#include "faults/recovery/write_ledger.h"
+
+namespace orrery::faults {
+
+/// Founds a cluster on blank machines while `ctl init` is interrupted and duplicated, and then hides disks, removes
+/// stores and restarts them one by one, while clients write and the network is partitioned.
+/// docs/internals/simulated-workloads.md lists the invariants. Everything is drawn from `random`. Between events only.
+class JoiningDrill {
+ public:
+  /// Ends all processes of `earlier`, whose nodes it takes over. `earlier` outlives the drill, which outlives the
+  /// world's processes. Requires: `earlier` is healed, and its disks are not encrypted.
+  JoiningDrill(SimCluster& earlier, Random random);
+
+  /// Runs the world to the end of the drill. `patience` limits each wait for the cluster. Call it once.
+  std::optional<Failure> Run(Duration patience);
+
+ private:
+  // The steps. False: the drill has failed.
+  bool Found(Random random);
+  bool StartClients();
+  bool HideDisks(Random random);
+  bool RemoveAndRejoin(Random random);
+  bool RestartInTurn(Random random);
+  bool TryReplacedDisks();
+  bool JudgeWrites();
+
+  void DisturbFounding(Random& random);
+  void StartInit(size_t slot, Random& random);
+  /// Only while another machine has a directory of the cluster.
+  void Hide(size_t machine, Random& random);
+  void Unhide(size_t machine);
+  void Partition(Random& random);
+  void SwitchAllOn();
+  size_t MachinesOn() const;
+
+  bool Settle(const char* step);
+  /// Repeats `command` until it succeeds.
+  bool Insist(const char* step, const Machines::Command& command);
+  bool NoProgress(const char* step, const std::string& words);
+  /// Calls `call` with a client of the placement driver. Suspends.
+  Status WithDriver(joining::Dialer& dialer, const std::function<Status(PdClient&)>& call) const;
+
+  sim::World& world_;
+  Random random_;
+  Duration patience_{};
+  Machines machines_;
+  std::vector<Machines::Disk> hidden_;    ///< By machine; null: none.
+  std::vector<Machines::Disk> replaced_;  ///< Those that were hidden until an empty one took their place.
+  WriteLedger ledger_;
+  ClientHost* client_ = nullptr;
+  std::optional<Result<LawReport>> judged_;
+};
+
+}  // namespace orrery::faults

@@ -1,0 +1,103 @@
+// Each invariant of joining fails when the operator does behind the stores' backs what they would refuse.
+
+#include <doctest/doctest.h>
+
+#include "faults/joining/joining_drill.h"
+#include "faults/scenario/knobs.h"
+#include "runtime/clock.h"
+#include "server/join/founding.h"
+
+namespace orrery::faults {
+namespace {
+
+/// Three machines whose cluster has been founded.
+struct JoinedScene {
+  JoinedScene() {
+    for (size_t i = 0; i < 3; ++i) machines.SwitchOn(i);
+    REQUIRE(Init().ok());
+    REQUIRE(machines.Run(seconds(30), [this] { return machines.Unsettled().empty(); }));
+  }
+  ~JoinedScene() {
+    for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
+  }
+
+  Status Init() {
+    machines.Start(0, [this](Runtime& runtime, joining::Dialer& dialer) {
+      const Deadline deadline = Deadline::After(runtime.clock.Now(), seconds(10));
+      ORRERY_ASSIGN_OR_RETURN(founded, joining::FoundCluster(runtime, dialer, Machines::Addresses(3), true, deadline));
+      return Status::Ok();
+    });
+    machines.Run(seconds(30), [this] { return machines.ResultOf(0).has_value(); });
+    return machines.ResultOf(0).value_or(Status(StatusCode::kCancelled, "an invariant has failed"));
+  }
+  void Empty(size_t machine) {
+    machines.SwitchOff(machine, sim::CrashKind::kPowerLoss);
+    machines.ExchangeDisk(machine, nullptr);
+  }
+  /// Gives the machine an empty directory of that store, without asking the cluster.
+  void Forge(size_t machine, StoreId store) {
+    Empty(machine);
+    const joining::Place place{.cluster = founded.cluster, .store = store, .known = {}};
+    REQUIRE(joining::SettleBlank(machines.DiskOf(machine), place, {}, Incarnation(machine + 1)).ok());
+    machines.SwitchOn(machine);
+  }
+  std::string Outcome() {
+    machines.Run(seconds(3));
+    return machines.failure().value_or(Failure{.outcome = "ok"}).outcome;
+  }
+
+  sim::World world{{.choices = {.seed = 1}}};
+  Machines machines{world, {.placement = true, .options = DrawStoreOptions(Random(1), false)}, Random(1)};
+  joining::FoundedCluster founded;
+};
+
+TEST_CASE("Joining: a second cluster is founded only if no directory of the first is left") {
+  JoinedScene scene;
+  for (const size_t machine : {0, 1}) {
+    scene.Empty(machine);
+    scene.machines.SwitchOn(machine);
+  }
+  CHECK(scene.Init().ok());
+  CHECK(scene.founded.existed);
+  CHECK(scene.Outcome() == "ok");
+  CHECK_FALSE(scene.machines.StoreOn(0).valid());
+  scene.Empty(2);
+  scene.machines.SwitchOn(2);
+  CHECK(scene.Outcome() == "ok");
+  scene.Init().IgnoreError();
+  CHECK(scene.Outcome() == "joining-second-cluster");
+}
+
+TEST_CASE("Joining: two addresses have one id") {
+  JoinedScene scene;
+  scene.Forge(3, StoreId(2));
+  CHECK(scene.Outcome() == "joining-id-twice");
+}
+
+TEST_CASE("Joining: empty directories replace a majority of a region") {
+  JoinedScene scene;
+  scene.Forge(0, StoreId(1));
+  scene.Forge(1, StoreId(2));
+  CHECK(scene.Outcome() == "joining-lost-write");
+}
+
+TEST_CASE("Joining: a store is stopped while another one is down") {
+  JoinedScene scene;
+  scene.machines.CheckMayStop(0);
+  scene.machines.SwitchOff(0, sim::CrashKind::kProcessKill);
+  CHECK(scene.Outcome() == "ok");
+  scene.machines.CheckMayStop(1);
+  CHECK(scene.Outcome() == "joining-lost-majority");
+}
+
+TEST_CASE("Joining drill: the founders' disks hang") {
+  sim::World world({.choices = {.seed = 1}});
+  SimCluster earlier(world, {.placement = true, .options = DrawStoreOptions(Random(1), false)});
+  JoiningDrill drill(earlier, Random(1));
+  for (const StoreId store : earlier.stores()) world.DiskOf(NodeIdOf(store)).SetStuck(true);
+  CHECK(drill.Run(seconds(5)).value_or(Failure{.outcome = "ok"}).outcome == "joining-no-progress");
+  for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
+}
+
+}  // namespace
+}  // namespace orrery::faults
