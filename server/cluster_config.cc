@@ -199,7 +199,8 @@ class Parser {
       tls.optional_at_status |= port == "status";
       tls.optional_at_redis |= port == "redis";
       if (port == "status" || port == "redis") continue;
-      reader.Complain(*node, "optional_at", "\"" + Printable(port) + "\" takes no passwords; use \"status\" or \"redis\"");
+      reader.Complain(*node, "optional_at",
+                      "\"" + Printable(port) + "\" takes no passwords; use \"status\" or \"redis\"");
     }
     ORRERY_RETURN_IF_ERROR(reader.Finish());
     if (tls.directory.empty() || !tls.certificate.empty() || !tls.key.empty()) {
@@ -210,7 +211,8 @@ class Parser {
       return reader.Error("optional_at", "names \"status\", which speaks no TLS; set tls.status = true");
     }
     if ((tls.optional_at_status || tls.optional_at_redis) && !tls.has_ca()) {
-      return reader.Error("optional_at", "has no effect without tls.ca or tls.directory: no port asks for certificates");
+      return reader.Error("optional_at",
+                          "has no effect without tls.ca or tls.directory: no port asks for certificates");
     }
     return Status::Ok();
   }

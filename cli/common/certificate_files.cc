@@ -137,9 +137,8 @@ TlsOptions ClientTlsOptions(const StoreConfig& config) {
   const TlsFiles& files = config.tls;
   if (!files.wanted()) return {};
   const CredentialFiles own =
-      files.certificate.empty()
-          ? FindFiles(files.directory, {.store = config.store.valid() ? config.store : kAnyStore})
-          : CredentialFiles{.certificate = files.certificate, .key = files.key};
+      files.certificate.empty() ? FindFiles(files.directory, {.store = config.store.valid() ? config.store : kAnyStore})
+                                : CredentialFiles{.certificate = files.certificate, .key = files.key};
   TlsOptions tls{.certificate = own.certificate, .key = own.key, .ca = files.ca};
   if (tls.ca.empty() && !files.directory.empty()) tls.ca = FindCa(files.directory);
   for (const auto& [protocol, address] : config.doors) {

@@ -48,7 +48,8 @@ Status CreateCa(const CertArguments& arguments) {
 
 Status IssueForStore(const CertArguments& arguments) {
   if (arguments.store == 0 && !arguments.any_store) {
-    return {StatusCode::kInvalidArgument, "give --id for the certificate of one store, or --any for one that serves all"};
+    return {StatusCode::kInvalidArgument,
+            "give --id for the certificate of one store, or --any for one that serves all"};
   }
   return IssueFor({.store = arguments.any_store ? kAnyStore : StoreId(arguments.store)}, arguments);
 }

@@ -52,7 +52,8 @@ Result<NamedStore> FindNamedStore(Session& session, const std::string& name) {
     } else if (present) {
       // One of them has moved there while the other was down.
       return Status(StatusCode::kConflict, "stores " + ToString(present->id) + " and " + ToString(store.store) +
-                                               " both have the address " + Printable(name, name.size()) + "; give the id");
+                                               " both have the address " + Printable(name, name.size()) +
+                                               "; give the id");
     } else {
       present = NamedStore{.id = store.store};
     }

@@ -8,6 +8,7 @@
 #include "runtime/base/time.h"
 #include "runtime/fiber/fiber.h"
 #include "runtime/fiber/mutex.h"
+#include "runtime/fiber/task.h"
 
 namespace orrery {
 

@@ -58,9 +58,8 @@ class MovingDriver : public AilingCluster {
     const auto is_fine = [&](const RegionMember& member) {
       return !member.learner && !avoided.contains(member.life.store.value());
     };
-    return Await([&] {
-      return Group().members.size() == shape_.pd_members && std::ranges::all_of(Group().members, is_fine);
-    });
+    return Await(
+        [&] { return Group().members.size() == shape_.pd_members && std::ranges::all_of(Group().members, is_fine); });
   }
 
   Status Order(PdMethod method, uint64_t store) {

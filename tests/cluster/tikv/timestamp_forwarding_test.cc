@@ -69,7 +69,9 @@ TEST_CASE("Timestamp forwarding: a store that is no member names the members, an
   REQUIRE(cluster.Run([&](KvClient&, AdminClient&) {
     RoutingClient client(cluster);
     client.Sleep(seconds(5));
-    const auto ask = [&](uint64_t store, const char* path) { return client.Send(store, faults::kPdTxnPort, path, {""}); };
+    const auto ask = [&](uint64_t store, const char* path) {
+      return client.Send(store, faults::kPdTxnPort, path, {""});
+    };
     const auto members = ask(4, "/pdpb.PD/GetMembers").As<pdpb::GetMembersResponse>();
     CHECK(members.members_size() == kStores);
     CHECK(members.has_leader());
