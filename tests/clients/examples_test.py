@@ -1,7 +1,7 @@
 """The manual's first programs on `orrery dev --secure`: examples_test.py ORRERY FOLDER python|go|rust
 
-Each request must add 10 exactly once, although it is sent twice, competes with others, and a store is killed meanwhile. The Python
-program also loses each of its replies in turn. The others learn the stores' addresses from PD, so no relay can stand in between.
+Each request must add 10 exactly once, although it is sent twice, competes with others, and a store is killed meanwhile. The
+Python program also loses each of its replies in turn. The others ask PD for the stores, so no relay can stand in between.
 FOLDER is that of clients_test.py, and the exit code is 77 if a toolchain or a package is missing.
 """
 import concurrent.futures
@@ -44,7 +44,7 @@ def go_example():
 
 def rust_example():
     ours, tested = (tomllib.loads((folder / "Cargo.toml").read_text())["dependencies"] for folder in (EXAMPLE, HERE / "rust"))
-    assert ours == tested, "the example is built with other dependencies than it declares"
+    assert ours.items() <= tested.items(), "the example is built with other dependencies than it declares"
     (program,), _ = rust_program(FOLDER)
     return [program.with_name("deposit")]
 

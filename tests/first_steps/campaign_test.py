@@ -23,7 +23,8 @@ fault = [{ kind = "power_loss_all", every_seconds = 0.3, lasts_seconds = [0.05, 
 class Nights(unittest.TestCase):
     def setUp(self):
         self.project = Project(pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())), {
-            "faults/known_failures.toml": "", "workloads/scenarios/tiny.toml": SCENARIO, "workloads/scenarios/canary.toml": CANARY})
+            "faults/known_failures.toml": "", "workloads/scenarios/tiny.toml": SCENARIO,
+            "workloads/scenarios/canary.toml": CANARY})
         self.project.stand_in("gh", GH)
         (self.project.root / "build").mkdir()
         (self.project.root / "build" / "release").symlink_to(BUILD)

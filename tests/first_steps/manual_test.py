@@ -1,4 +1,4 @@
-"""Building, installing and the tutorials work as the manual says: manual_test.py BUILD [Targets | Steps | Fetching | Tutorials]"""
+"""The manual's builds and tutorials work as it says: manual_test.py BUILD [Targets | Steps | Fetching | Tutorials]"""
 import os
 import pathlib
 import re

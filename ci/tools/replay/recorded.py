@@ -1,7 +1,7 @@
 """ci/replay ID|CAPSULE [--debug]: replays a campaign's failure on the build that recorded it. Your checkout stays as it is.
 
-It looks for the id in the history of ci/nightly, and then in the branch campaign-history. It uses a program of the recorded commit
-that is on the PATH or in build/, or else downloads the night's program with `gh`, or else builds the commit in build/replay.
+It looks for the id in the history of ci/nightly, and then in the branch campaign-history. It uses a program of the recorded
+commit on the PATH or in build/, or else downloads the night's program with `gh`, or else builds the commit in build/replay.
 The exit code is that of `orrery-sim replay`: the failure's own if it occurs again, and 16 if it does not.
 """
 
@@ -52,7 +52,7 @@ def from_entry(entry: Entry, history: pathlib.Path) -> Recorded:
         raise Failure(f"{entry['id']} comes from a ledger, which keeps no runs: wait until a campaign finds it again")
     example = entry["examples"][0]
     if example["served"] and not example["capsule"]:
-        raise Failure(f"{entry['id']} is a failure of a program under `serve`, without a recording: {history / FILE} has its command")
+        raise Failure(f"{entry['id']} failed under `serve`, and has no recording: {history / FILE} has its command")
     is_ours = history == WORK / "branch" / system() and example["run"].isdecimal()
     return Recorded(example["build"]["commit"], example["build"]["patch"],
                     history / example["capsule"] if example["capsule"] else None, example["scenario"], str(example["seed"]),

@@ -7,7 +7,7 @@
 use std::future::Future;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use tikv_client::{Error, Key, KvPair, RawClient, Transaction, TransactionClient, TransactionOptions, Value};
+use tikv_client_03::{Error, Key, KvPair, RawClient, Transaction, TransactionClient, TransactionOptions, Value};
 use tokio::time::timeout;
 
 const LIMIT: Duration = Duration::from_secs(20);
