@@ -5,7 +5,7 @@ import os
 import pathlib
 import platform
 
-from common import BUILD, Failure, capture, must, say
+from common import BUILD, must, say
 from kubernetes.tools import as_root
 
 # Its mounts end with the namespace. Without sources, the container file's apt needs no network.
@@ -21,16 +21,16 @@ chown "$4" "$1"
 
 
 def dependencies(package: pathlib.Path) -> list[str]:
-    """Of alternatives, the first that this system offers."""
-    names = set()
+    """debootstrap knows neither alternatives nor virtual packages, so they are resolved as they are on this system."""
+    providers = {}
+    for line in must(["dpkg-query", "--show", "--showformat=${Provides}, ${Package}\n"], "dpkg-query").splitlines():
+        names = [entry.split()[0] for entry in line.split(",") if entry.strip()]
+        providers.update(dict.fromkeys(names, names[-1]))
+    found = set()
     for need in must(["dpkg-deb", "--field", package, "Depends"], "dpkg-deb").split(","):
         choices = [choice.split()[0] for choice in need.split("|")]
-        if len(choices) > 1:
-            choices = [name for name in choices if capture(["apt-cache", "show", name]).output.strip()]
-        if not choices:
-            raise Failure(f"this system does not offer {need.strip()}, which {package.name} needs")
-        names.add(choices[0])
-    return sorted(names)
+        found.add(next((providers[name] for name in choices if name in providers), choices[0]))
+    return sorted(found)
 
 
 def make_base(package: pathlib.Path) -> pathlib.Path:

@@ -11,14 +11,14 @@ GOOD = "image.repository=registry.example/orrery,tls.secret=certs"
 
 
 def helm(*words, values="", name="db"):
-    return capture([tools.helm(), "template", name, CHART, "--kube-version=1.34.0", "--set", f"{GOOD},{values}".rstrip(","), *words])
+    return capture([tools.helm(), "template", name, CHART, "--kube-version=1.34.0", "--set", GOOD, "--set", values, *words])
 
 
 def rendered(*words, values=""):
     """The text of each object by its kind and name."""
     done = helm(*words, values=values)
     assert done.exit_code == 0, done.errors
-    found = [(re.search(r'^kind: (\w+)\nmetadata:\n  name: "(.*)"', text, re.MULTILINE), text) for text in done.output.split("\n---")]
+    found = [(re.search(r'\nkind: (\w+)\nmetadata:\n  name: "(.*)"', text), text) for text in done.output.split("\n---")]
     return {f"{head[1]}/{head[2]}": text for head, text in found if head}
 
 
@@ -41,7 +41,8 @@ class Chart(unittest.TestCase):
 
     def test_only_an_installation_founds_and_restores(self):
         restoring = "restore.to=latest,backup.url=s3://bucket/db,stores=4"
-        self.assertRegex(rendered(values=restoring)["Job/db-init"], r"(?s)- restore\s+- s3://bucket/db\s+- --to\s+- latest.*db-3\.")
+        self.assertRegex(rendered(values=restoring)["Job/db-init"],
+                         r"(?s)- restore\s+- s3://bucket/db\s+- --to\s+- latest.*db-3\.")
         self.assertNotIn("Job/db-init", rendered("--is-upgrade", values=f"{restoring},backup.follow=true"))
         self.assertNotIn("Job/db-init", rendered(values="init=false"))
 
@@ -62,7 +63,8 @@ class Chart(unittest.TestCase):
         self.assertIn('secretRef: {name: "aws"}', objects["Deployment/db-backup"])
         self.assertIn('replacement: "default/db"', objects["PodMonitor/db"])
         self.assertIn('up{job="default/db"}', objects["PrometheusRule/db"])
-        self.assertEqual(objects["PrometheusRule/db"].count("alert: "), (CHART / "monitoring/alerts.yml").read_text().count("alert: "))
+        self.assertEqual(objects["PrometheusRule/db"].count("alert: "),
+                         (CHART / "monitoring/alerts.yml").read_text().count("alert: "))
         self.assertRegex(objects["ConfigMap/db-dashboard"], r"(?s)\n    a: b\n.*schemaVersion")
 
     def test_bad_values_are_refused_by_name(self):
@@ -72,9 +74,9 @@ class Chart(unittest.TestCase):
             "image.repository=orrery:1": "image.repository", "image.pullPolicy=never": "image.pullPolicy",
             "tls.insecure=true": "tls.insecure", "tls.secrets=a": "secrets", "tls.hosts={a}": "tls.hosts",
             "settings.auth.required=false": "auth", "settings.placement.replicas=5": "settings.placement.replicas",
-            "resources.limits.memory=4GiB": "limits.memory", "backup.follow=true": "backup.claim", "backup.url=/mnt": "backup.url",
+            "resources.limits.memory=4GiB": "limits.memory", "backup.follow=true": "backup.claim",
             "restore.to=latest,backup.claim=a,backup.follow=true": "backup.follow", "stopWaitSeconds=0": "stopWaitSeconds",
-            "restore.to=latest,backup.claim=a,init=false": "init=true",
+            "restore.to=latest,backup.claim=a,init=false": "init=true", "backup.url=/mnt": "backup.url",
         }.items():
             with self.subTest(values):
                 done = helm(values=values)

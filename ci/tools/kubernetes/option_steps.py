@@ -38,7 +38,8 @@ def issue(request: Object) -> None:
           "-out", folder / "tls.crt", "-subj", f"/CN={request['commonName']}", "-addext", "basicConstraints=critical,CA:FALSE",
           "-addext", f"subjectAltName={','.join(names)}",
           "-addext", f"extendedKeyUsage={','.join(USAGES[usage] for usage in request['usages'] if usage in USAGES)}"], "openssl")
-    kubectl("create", "secret", "generic", request["secretName"], f"--from-file={folder}", f"--from-file=ca.crt={authority}/ca.pem")
+    kubectl("create", "secret", "generic", request["secretName"], f"--from-file={folder}",
+            f"--from-file=ca.crt={authority}/ca.pem")
 
 
 def issuer(release: Release) -> None:

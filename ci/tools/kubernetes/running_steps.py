@@ -36,7 +36,8 @@ def mistake(release: Release) -> None:
     before = cluster.processes()
     with release.loaded():
         page.shell("helm upgrade db deploy/helm/orrery --reuse-values --set settings.raft.tick_ms=0")
-        eventually("a log that names the setting", lambda: "tick_ms" in capture(["kubectl", "logs", "db-2", "--tail=1"], 60).output)
+        eventually("a log that names the setting",
+                   lambda: "tick_ms" in capture(["kubectl", "logs", "db-2", "--tail=1"], 60).output)
         now = cluster.processes()
         expect(all(now[pod] == before[pod] for pod in ("db-0", "db-1")), "the update has gone on")
         page.shell("helm upgrade db deploy/helm/orrery --reuse-values --set settings.raft.tick_ms=100 --wait")
