@@ -8,16 +8,12 @@ import unittest
 
 from campaigns.failures import system
 from campaigns.issues_test import GH
+from common import ROOT
 from stand_ins import Project
 
 BUILD = pathlib.Path(sys.argv[1]).resolve()
 SCENARIO = 'title = "t"\nworkload = [{ name = "set", clients = 2, pause_seconds = [0.01, 0.1] }]\n[run]\nsafety_seconds = 0.5\n'
-CANARY = """title = "c"
-cluster = { stores = 3, lying_fsync = true }
-run = { safety_seconds = 3 }
-workload = [{ name = "set", clients = 2, pause_seconds = [0.01, 0.05] }]
-fault = [{ kind = "power_loss_all", every_seconds = 0.3, lasts_seconds = [0.05, 0.1] }]
-"""
+CANARY = (ROOT / "workloads" / "scenarios" / "canary.toml").read_text()
 
 
 class Nights(unittest.TestCase):

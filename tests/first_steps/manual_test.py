@@ -107,10 +107,11 @@ class Tutorials(unittest.TestCase):
 
     def test_the_red_night(self):
         outputs = tutorial.follow((ROOT / "docs" / "simulate" / "red-night.md").read_text(), BUILD)
-        verdicts = [(command.split()[1], output[-1].splitlines()[-1]) for command, output in outputs.items() if "||" in command]
-        self.assertEqual([verdict for _, verdict in verdicts], ["exit code 10", "exit code 10", "exit code 16"], verdicts)
-        said = "\n".join(output[0] for output in outputs.values())
+        said = "\n".join(text for texts in outputs.values() for text in texts)
+        self.assertEqual(re.findall(r"^exit code (\d+)$", said, re.MULTILINE), ["10", "10", "16"], said)
+        self.assertIn("x safety/oversold (new), id 3f23518f", said)
         self.assertRegex(said, r'(?s)a seat has two owners.*commit +key "ticket/.*commit +key "ticket/')
+        self.assertRegex(outputs["night --run tuesday --out tuesday --seeds 4"][0], r"gone.*3f23518f|3f23518f.*gone")
 
     def test_the_first_programs_are_those_that_the_tests_of_clients_run(self):
         shown = dict(pages.blocks((ROOT / "docs" / "use" / "first-program.md").read_text(), "python", "go", "rust"))

@@ -77,14 +77,13 @@ def merge(arguments: argparse.Namespace) -> int:
     SHARDS.mkdir(exist_ok=True)
     code = simulator("merge", SHARDS, "--history", history, *["--new-history"] * arguments.new_history, *KNOWN_FAILURES,
                      "--repository", ROOT, "--out", fresh_folder(REPORT))
-    report = (REPORT / "report.txt").read_text(errors="replace") if (REPORT / "report.txt").exists() else "there is no report"
-    if (history / "index.html").exists():
-        shutil.copy(history / "index.html", REPORT / "history.html")
+    if not (REPORT / "report.txt").exists():  # No shard has left anything to save.
+        return code
+    report = (REPORT / "report.txt").read_text(errors="replace")
+    shutil.copy(history / "index.html", REPORT / "history.html")
     if summary := os.environ.get("GITHUB_STEP_SUMMARY"):
         with open(summary, "a", encoding="utf-8") as file:
             file.write(markdown.block(report))
-    for lock in history.glob("*.lock"):  # Else a merge that wrote nothing would leave what looks like a history.
-        lock.unlink()
     if arguments.push:
         changed = branch.push(BRANCH_FILES, parent, f"{system()}: {report.splitlines()[0]}")
         say(f"the branch {branch.BRANCH} {'is updated' if changed else 'is unchanged'}")

@@ -19,6 +19,7 @@ PROMPTED = re.compile(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", re.MULTILINE)
 # Clients wait longer than by default, because the machine may be busy. redis-cli prints what it would print on a terminal.
 PRELUDE = f"""
 set -o pipefail
+export GIT_CONFIG_GLOBAL=/dev/null GIT_{{AUTHOR,COMMITTER}}_NAME=reader GIT_{{AUTHOR,COMMITTER}}_EMAIL=reader@example.invalid
 trap 'kill $(jobs -p) 2>/dev/null; wait' EXIT
 orrery() {{ case $1 in kv | ctl) command orrery "$@" --timeout {PATIENCE_SECONDS} ;; *) command orrery "$@" ;; esac; }}
 redis-cli() {{ command redis-cli --no-raw "$@"; }}
