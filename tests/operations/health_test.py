@@ -52,7 +52,7 @@ class Health(ClusterCase):
         self.until("store 3 needs a snapshot", log_is_cut)
         cluster.start(3, log=self.folder / "restarted.log")
         self.until("store 3 has caught up", lambda: self.is_ready(3, "/caught-up"))
-        raw = self.regions()[0]["region"]
+        raw = self.regions()[0]["id"]
         self.assertRegex((self.folder / "restarted.log").read_text(), rf"region {raw}\b.*: installed as of")
         cluster.stop(2, kill=False)
         self.orrery("kv", "put", "k1", "2")
