@@ -13,6 +13,7 @@ from stand_ins import Project
 
 BUILD = pathlib.Path(sys.argv[1]).resolve()
 SCENARIO = 'title = "t"\nworkload = [{ name = "set", clients = 2, pause_seconds = [0.01, 0.1] }]\n[run]\nsafety_seconds = 0.5\n'
+ENDLESS = SCENARIO.replace("= 0.5", "= 20") + "events_max = 1000\n"  # Every seed fails.
 CANARY = (ROOT / "workloads" / "scenarios" / "canary.toml").read_text()
 
 
@@ -31,8 +32,8 @@ class Nights(unittest.TestCase):
         self.assertEqual(done.exit_code, code, f"{command}: {done.output}{done.errors}")
         return done.output + done.errors
 
-    def shard(self, shard, run):
-        self.step(f"campaign shard {shard} --run {run} --minutes 10 --seeds 2")
+    def shard(self, shard, run, minutes=10):
+        self.step(f"campaign shard {shard} --run {run} --minutes {minutes} --seeds 2")
 
     def saved(self):
         """The subjects of the branch's commits, the oldest first."""
@@ -53,9 +54,9 @@ class Nights(unittest.TestCase):
         self.assertIn("```text\nverdict: ok (0)", self.summary.read_text())
         self.assertIn("issues opened: 0", self.step("issues"))
 
-        self.project.commit({"workloads/scenarios/tiny.toml": SCENARIO + "events_max = 200\n"})  # Now every seed fails.
+        self.project.commit({"workloads/scenarios/tiny.toml": ENDLESS})
         self.step("campaign prepare")
-        self.shard("0/1", "second")
+        self.shard("0/1", "second", minutes=2)  # The shrinker uses all of its tenth.
         hook = self.project.origin / "hooks" / "pre-receive"
         shutil.copy(shutil.which("false"), hook)
         self.assertIn("merge again", self.step("campaign merge --push", 1))
