@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <filesystem>
+#include <fstream>
 #include <vector>
 
 #include "faults/campaign/known_failures.h"
@@ -21,6 +22,18 @@ namespace {
 std::string ThisCommit() {
   const BuildId build = ThisBuild();
   return build.commit.substr(0, 12) + (build.patch.empty() ? "" : "+changes");
+}
+
+/// Read in pieces, because the file has over 100 MB.
+Result<std::string> HashOfOwnProgram() {
+  std::ifstream file(OwnProgram(), std::ios::binary);
+  std::string piece(size_t{256} << 10, '\0');
+  uint64_t hash = 0;
+  while (file.read(piece.data(), static_cast<std::streamsize>(piece.size())) || file.gcount() > 0) {
+    hash = Hash64(std::string_view(piece).substr(0, static_cast<size_t>(file.gcount())), hash);
+  }
+  if (!file.eof()) return Status(StatusCode::kIoError, "cannot read " + OwnProgram());
+  return fmt::format("{:016x}", hash);
 }
 
 std::string RandomRunName() {
@@ -77,8 +90,7 @@ Result<CampaignSetup> ChooseSetup(const CampaignOptions& options) {
                       .load_option = LoadOption(),
                       .folder_option = options.folder_option};
   ORRERY_RETURN_IF_ERROR(NameRun(options, setup));
-  ORRERY_ASSIGN_OR_RETURN(const std::string binary, ReadWholeFile(OwnProgram()));
-  setup.program = fmt::format("{:016x}", Hash64(binary));
+  ORRERY_ASSIGN_OR_RETURN(setup.program, HashOfOwnProgram());
   ORRERY_ASSIGN_OR_RETURN(setup.scenario_hashes, ScenarioHashes(options));
   for (const ScenarioShare& share : options.shares) {
     setup.scenarios.push_back(share.scenario);

@@ -36,7 +36,7 @@ std::string ExtentSentence(const CampaignSummary& summary) {
   }
   const auto failed = std::count_if(summary.results.begin(), summary.results.end(),
                                     [](const SeedResult& result) { return !result.ok(); });
-  return fmt::format("In {}, {} finished and {} failed. The first seed was {}, and the build {}.", who,
+  return fmt::format("In {}, {} finished and {} failed. The first seed was {}. The build is {}.", who,
                      CountText(summary.run.SeedsOf(), "seed"), failed, first_seed, ToString(setup.build));
 }
 
