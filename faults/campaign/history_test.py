@@ -18,17 +18,18 @@ import unittest
 
 SIM = os.path.abspath(sys.argv.pop(1))
 NO_PROGRESS, HARNESS, UNDECIDED = 11, 14, 15
-TINY = 'title = "t"\n[run]\nsafety_seconds = 1\n{}\n[[workload]]\nname = "register"\nclients = 2\n'
+TINY = 'title = "t"\n[run]\nsafety_seconds = 1\n[[workload]]\nname = "register"\nclients = 2\n'
 FAULT = '[[fault]]\nkind = "{}"\nevery_seconds = 0.2\nlasts_seconds = [0.05, 0.1]\n'
-TOO_FEW_EVENTS = "events_max = 1000"
+# Runs out of its events, always in the same phase.
+FAILS = TINY.replace("[run]\nsafety_seconds = 1", "[cluster]\nrandom_knobs = false\n[run]\nsafety_seconds = 60\nevents_max = 5000")
 CALM = 'title = "t"\n[cluster]\nstores = 3\nplacement = true\nrandom_knobs = false\n'
 
 
 class Case(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.write("s/tiny.toml", TINY.format("") + FAULT.format("kill"))
-        self.write("s/fails.toml", TINY.format(TOO_FEW_EVENTS))
+        self.write("s/tiny.toml", TINY + FAULT.format("kill"))
+        self.write("s/fails.toml", FAILS)
 
     def write(self, name, text):
         (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
@@ -131,7 +132,7 @@ class Shards(Case):
     def test_scenarios_without_a_seed_are_named(self):
         names = [f"part{number:03}" for number in range(200)]
         for name in names:
-            self.write(f"many/{name}.toml", TINY.format(""))
+            self.write(f"many/{name}.toml", TINY)
         line = "campaign --scenarios-dir many --canary-seeds 0 --jobs 1 --out out"
         self.sim(f"{line} --seeds 1 --minutes 0.00001", UNDECIDED)
         # One seed by hand, so that the test does not depend on what fits into a time.
@@ -176,7 +177,7 @@ class BadInput(Case):
         other_build = json.loads(record)["campaign"]["build"] | {"commit": "0" * 40}
         other_module = json.loads(record)["campaign"]["build"] | {"modules": "1" * 16}
         for name, text, cause in (
-                ("shard.json", edited(program="0" * 16), "night/0 and night/1 do not add up: they are shards of different programs"),
+                ("shard.json", edited(program="0" * 16), "night/1 do not add up: they are shards of different programs"),
                 ("shard.json", edited(build=other_module), "different programs"),
                 ("shard.json", edited(scenario_hashes=""), "different scenarios"),
                 ("shard.json", edited(run="other"), "different runs (night and other)"),
@@ -265,7 +266,7 @@ class Nights(Case):
         capsule = "history/" + failure["examples"][0]["capsule"]
 
         # Fresh seeds no longer meet it, but its capsule does.
-        self.write("s/fails.toml", TINY.format(""))
+        self.write("s/fails.toml", TINY)
         self.commit(f"a fix of {failure['id']} that does not work")
         self.campaign("--scenarios fails --seeds 2 --history history --run hidden --shard 0/2 --out hidden/0", NO_PROGRESS)
         self.campaign("--scenarios fails --seeds 2 --history history --run hidden --shard 1/2 --out hidden/1")
@@ -279,7 +280,8 @@ class Nights(Case):
         self.assertEqual((self.failure()["state"], self.failure()["known"]), ("open", "Excused until 2999-01-01: planted"))
 
         # As if the stores had been changed to need fewer events. The commit above is older than its last sighting.
-        self.write(capsule, self.read(capsule).replace(TOO_FEW_EVENTS, "events_max = 50000000"))
+        short = self.read(capsule).replace("safety_seconds = 60", "safety_seconds = 1")
+        self.write(capsule, short.replace("events_max = 5000", "events_max = 50000000"))
         self.campaign(f"{line} --run passes")
         self.assertEqual([(replay["outcome"], replay["passes"]) for replay in self.load("history/runs/passes.json")["replays"]],
                          [("passed", 21)])
@@ -301,9 +303,9 @@ class Nights(Case):
         self.assertEqual(self.load("history/ledger.json")["scenarios"]["fails"]["seeds"], 3)
 
     def test_a_fault_that_was_removed_on_purpose_can_be_retired(self):
-        self.write("s/tiny.toml", TINY.format("") + FAULT.format("pause"))
+        self.write("s/tiny.toml", TINY + FAULT.format("pause"))
         self.campaign("--scenarios tiny --seeds 8 --first-seed 1 --history history --new-history")
-        self.write("s/tiny.toml", TINY.format(""))
+        self.write("s/tiny.toml", TINY)
         self.shards("night", 1, "--scenarios tiny --seeds 12 --first-seed 1 --history history")
         text = self.sim("merge night --history history", HARNESS)
         self.assertIn("RED: plan pause was not seen", text)
