@@ -136,7 +136,7 @@ class RateChart {
 
   /// A strip below the bars. The runs of a commit share its column.
   std::string States() const {
-    std::string svg = R"(<text x="50" y="94" text-anchor="end">state</text>)";
+    std::string svg;
     const size_t first = std::max(failure_.first_run, columns_.front().first_run);
     const auto state_at = [&](size_t run) { return failure_.states[run - failure_.first_run]; };
     for (size_t begin = first, end = first; begin < runs_.size(); begin = end) {
@@ -244,7 +244,7 @@ std::string HistoryPage(const CampaignHistory& history, const std::vector<Tracke
   std::string details = fmt::format(
       "<p class=\"muted\">A bar is the share of all fresh seeds at a commit that had the failure. The strip below is "
       "its "
-      "state: {} a seed or a replay failed, {} nothing failed but the evidence is thin, or {}.</p>\n",
+      "state: {} if a seed or a replay failed, {} if nothing failed but the evidence is thin, or {}.</p>\n",
       HtmlBadge(FailureState::kOpen), HtmlBadge(FailureState::kQuiet), HtmlBadge(FailureState::kGone));
   for (const TrackedFailure& failure : failures) details += FailureDetails(history, columns, failure);
   if (!failures.empty()) html += HtmlSection("Rates by commit", details);
