@@ -31,6 +31,8 @@ jobs: jobs a second of BullMQ and Celery on the same two, with one producer and 
 timeouts: how long commands and stores take to give up, to refuse and to get past a failure, and the elections under 40 puts of
 8 MiB. Fails if a figure is over its bound, so it needs an idle machine. One round of about 2 minutes.
 viewer: the time until the page of `orrery-sim view` has painted a run of 200,000 events or more, in headless Chromium.
+campaign: the time and memory of merging 64 shards with 100,000 seeds, and the size and the page of a history of 365 nights. One round;
+fewer seeds and nights below --seconds 5.
 etcd: Orrery against etcd, and against RocksDB alone. Three members of etcd and three stores of Orrery, in turns, on the
 loopback and the same disk, both with fsync on, are driven by one load generator: 256-byte values, 64 and 512 clients, puts
 and linearizable gets, closed loop; then both at one offered rate for the tail of the latencies. RocksDB's own group commit
@@ -51,6 +53,7 @@ import statistics
 import sys
 
 import bench_backup
+import bench_campaign
 import bench_clients
 import bench_cold
 import bench_feed
@@ -285,7 +288,7 @@ PARTS = {"embedded": embedded, "transactions": bench_clients.transactions, "ycsb
          "backup": bench_backup.backup_and_restore, "jobs": bench_jobs.job_queues,
          "viewer": bench_viewer.first_paint, "timeouts": bench_timeouts.timeouts, "rebalance": bench_rebalance.add_a_store,
          "writes": bench_writes.against_release, "restart": bench_restart.restarts, "feed": bench_feed.feed,
-         "large": bench_large.large, "ratios": bench_large.ratios}
+         "campaign": bench_campaign.merge_and_history, "large": bench_large.large, "ratios": bench_large.ratios}
 DEFAULTS = {"seconds": 5.0, "rounds": 3, "megabytes": 1000}
 DEFAULTS_OF_PARTS = {"large": {"seconds": 60.0, "megabytes": 500}, "ratios": {"rounds": 5, "megabytes": 100}}
 
