@@ -246,7 +246,8 @@ bool Machines::Run(Duration span, const std::function<bool()>& until) {
     if (world_.Now() >= end) return false;
     world_.Schedule(std::min(end, world_.Now() + kSupervisorTick), "joining/supervisor", [this] { is_due_ = true; });
     const auto is_due = [this] {
-      state_checker_.Look();
+      // The checks of a store's state hold for its current directory, not for one that the cluster is about to refuse.
+      if (returned_.empty()) state_checker_.Look();
       return std::exchange(is_due_, false);
     };
     const sim::RunOutcome outcome = world_.RunUntil(is_due, 2 * kSupervisorTick);
@@ -372,7 +373,12 @@ void Machines::CheckReplacement(StoreLife life) {
   const Incarnation earlier = std::exchange(latest_lives_[life.store], life.incarnation);
   if (earlier != life.incarnation) oracle_.OnDiskLost(life.store);
   replaced_.erase({life.store, life.incarnation});
-  if (!lives_.emplace(life.store, life.incarnation).second || !earlier.valid()) return;
+  std::vector<Incarnation>& lives = lives_[life.store];
+  const bool is_new = std::ranges::count(lives, life.incarnation) == 0;
+  if (is_new) lives.push_back(life.incarnation);
+  returned_.erase(life.store);
+  if (life.incarnation != lives.back()) returned_.insert(life.store);
+  if (!is_new || !earlier.valid()) return;
   replaced_.emplace(life.store, earlier);
   for (const auto& [id, region] : regions()) {
     const auto [lost, voters] = CountVotersAmong(region, replaced_);

@@ -130,7 +130,8 @@ class Machines {
   std::map<PeerId, StoreLife> founders_;
   std::map<std::pair<ClusterId, StoreId>, size_t> owners_;
   std::map<StoreId, Incarnation> latest_lives_;
-  std::set<Life> lives_;
+  std::map<StoreId, std::vector<Incarnation>> lives_;  ///< In the order in which they first started.
+  std::set<StoreId> returned_;                         ///< Last started on a directory that is not their newest.
   std::set<Life> replaced_;
   std::optional<Failure> failure_;
 };

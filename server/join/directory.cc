@@ -61,8 +61,9 @@ Status SettleAnew(Disk& disk, const EngineOptions& engine, const Place& place, I
   const Status removed = disk.Remove(kMaintenanceFile);
   if (removed.code() != StatusCode::kNotFound) ORRERY_RETURN_IF_ERROR(removed);
   ORRERY_RETURN_IF_ERROR(RemoveFoundingMark(disk));
-  ORRERY_RETURN_IF_ERROR(BeginQuarantine(disk, *old));
+  // First, because the next start completes a quarantine, and must know that the new incarnation is provisional.
   ORRERY_RETURN_IF_ERROR(WriteKnownCluster(disk, place.known));
+  ORRERY_RETURN_IF_ERROR(BeginQuarantine(disk, *old));
   StoreIdent ident = IdentOf(place, incarnation);
   return FinishQuarantine(disk, engine, ident, incarnation);
 }

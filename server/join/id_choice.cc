@@ -9,6 +9,7 @@
 #include "runtime/address_book.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/health/damage_repair.h"
 #include "server/health/rebuild_rules.h"
@@ -57,12 +58,19 @@ Deadline IdChoice::Soon() const {
 }
 
 Status IdChoice::Look() {
+  // Any store says who leads if it is asked for this, but only members do if they are asked for the members.
   Result<PdOverview> overview = pd_.Overview(Soon());
   if (!overview.ok()) return DriverIsSilent(cluster_, overview.status());
   // Only a leader that has a majority answers this.
   const Result<Bytes> answer = pd_.Ask(KvMethod::kMembers, Encode(ChecksumRequest{.region = kPdRegion}), Soon());
   if (!answer.ok()) return DriverIsSilent(cluster_, answer.status());
   ORRERY_ASSIGN_OR_RETURN(MembersResponse members, Decode<MembersResponse>(*answer));
+  // The first answer may have come from a deposed leader, which knows neither the latest stores nor the regions.
+  overview = pd_.Overview(Soon());
+  if (!overview.ok()) return DriverIsSilent(cluster_, overview.status());
+  if (pd_.believed_leader() != members.leader_store) {
+    return {StatusCode::kUnavailable, "the leader of the placement driver is changing"};
+  }
   overview_ = *std::move(overview);
   members_ = std::move(members.members);
   return Status::Ok();
@@ -71,6 +79,19 @@ Status IdChoice::Look() {
 const StoreOverview* IdChoice::Find(StoreId store) const {
   const auto found = std::ranges::find(overview_.stores, store, &StoreOverview::store);
   return found == overview_.stores.end() ? nullptr : &*found;
+}
+
+bool IdChoice::IsRunning(StoreId store) {
+  const StoreOverview* const known = Find(store);
+  if (known == nullptr) return false;
+  // A store that is being drained has that condition whether it runs or not.
+  return known->condition() == StoreCondition::kUp ||
+         line_.rpc.Call(Endpoint{NodeIdOf(store)}, KvMethod::kIdentify, Bytes(), Soon()).ok();
+}
+
+bool IdChoice::IsSupersededMember(const StoreLife& life) const {
+  const auto is_own = [&](const Member& member) { return StoreLife{member.store, member.incarnation} == life; };
+  return std::ranges::count(members_, life.store, &Member::store) > 0 && std::ranges::none_of(members_, is_own);
 }
 
 StoreId IdChoice::OwnerOfAddress() const {

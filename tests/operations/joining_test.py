@@ -1,4 +1,4 @@
-"""Stores without a cluster file: the commands of docs/operate/deployment.md, and what stores do with wrong directories and values.
+"""Stores without a cluster file: the commands of docs/operate/deployment.md, and wrong directories and values.
 
 Each machine is an address of the loopback, with the default ports."""
 
@@ -11,6 +11,7 @@ import shlex
 import shutil
 import socket
 import ssl
+import subprocess
 import tomllib
 
 import resp
@@ -132,13 +133,13 @@ class Manual(JoiningCase):
             self.launch(machine, ["bash", "-e", "-c", script], cwd=homes[machine])
 
         on_workstation(certificates)
-        self.assertEqual(sorted(path.name for path in (homes[0] / "certs").iterdir()), ["ca.pem", "store-any.key", "store-any.pem"])
+        self.assertEqual(sorted(os.listdir(homes[0] / "certs")), ["ca.pem", "store-any.key", "store-any.pem"])
         shutil.copytree(homes[0], homes[3])
         for machine in range(3):
             on_machine(machine)
         anybody = ssl.create_default_context(cafile=self.folder / "certs" / "ca.pem")
         anybody.check_hostname = False
-        self.until("blank stores answer probes", lambda: all(page(host, "/health", anybody)[0] == 200 for host in self.hosts[:3]))
+        self.until("blank stores answer", lambda: all(page(host, "/health", anybody)[0] == 200 for host in self.hosts[:3]))
         self.until("a store asks for init", lambda: "ctl init" in page(self.hosts[0], "/caught-up", anybody)[1])
 
         must([ORRERY, "cert", "user", "alice"], "cert", cwd=self.folder)
@@ -150,7 +151,8 @@ class Manual(JoiningCase):
         self.refused(REFUSED, ["only the user root"], *init, "--certificates", "certs", "--user", "alice")
 
         (self.folder / "alice.txt").write_text("secret\n")
-        output = on_workstation([*founding, *trial, "orrery ctl user create alice --password-file alice.txt", "orrery kv get hello"])
+        more = ["orrery ctl user create alice --password-file alice.txt", "orrery kv get hello"]
+        output = on_workstation([*founding, *trial, *more])
         self.assertRegex(output, r"(?s)^cluster \d+ is initialised with 3 stores\n.*world\n$")
         on_machine(3)
         self.until("a fourth store joins", lambda: page(self.hosts[3], "/caught-up", anybody)[0] == 200)
@@ -174,7 +176,8 @@ class Manual(JoiningCase):
             # The environment must not reach a store that the file lists.
             self.launch(machine, [ORRERY, *(machine + 1 if word == "1" else word for word in store)], cwd=self.data(machine),
                         ORRERY_JOIN=self.hosts[4], ORRERY_ADVERTISE=self.hosts[4], ORRERY_SET="auth.required=true")
-        self.refused(REFUSED, ["run `ctl init` with that file"], "ctl", "init", "--endpoints", self.join, "--timeout", PATIENCE_SECONDS)
+        self.refused(REFUSED, ["run `ctl init` with that file"], "ctl", "init", "--endpoints", self.join,
+                     "--timeout", PATIENCE_SECONDS)
         for words in (init, status):
             self.assertEqual(self.attempt(*words, "--timeout", PATIENCE_SECONDS, ORRERY_JOIN=self.hosts[4]).exit_code, 0)
 
@@ -214,7 +217,8 @@ class Directories(JoiningCase):
         self.refused(UNAVAILABLE, ["it is blank"], "ctl", "status", "--endpoints", self.join)
         self.assertFalse((self.data(0) / "IDENT").exists())
         self.boot(2)
-        twin = start([ORRERY, "ctl", "init", "--endpoints", ",".join(self.hosts[2::-1]), "--timeout", PATIENCE_SECONDS], env=ENVIRONMENT)
+        twin = start([ORRERY, "ctl", "init", "--endpoints", ",".join(self.hosts[2::-1]), "--timeout", PATIENCE_SECONDS],
+                     env=ENVIRONMENT, stdout=subprocess.DEVNULL)
         cluster = self.ctl("init")["cluster"]
         self.assertEqual(twin.wait(2 * PATIENCE_SECONDS), 0)
         self.assertTrue(self.ctl("upgrade", "status")["finalized"])
@@ -223,6 +227,7 @@ class Directories(JoiningCase):
         for machine in (0, 1):
             self.halt(machine)
             self.replace_directory(machine, f"unmounted-{machine}")
+        for machine in (0, 1):
             self.boot(machine)
         self.await_reason(0, "data directories mounted")
         self.assertEqual(self.ctl("init", "--no-wait")["cluster"], cluster)
@@ -266,7 +271,7 @@ class Directories(JoiningCase):
         self.boot(2)
         self.ctl("init")
         self.refused(REFUSED, ["--join leads to cluster", "mount the right disk"], *self.store_words(1))
-        self.refused(REFUSED, ["name the stores of one cluster"], "ctl", "init", "--endpoints", f"{self.hosts[0]},{self.hosts[2]}")
+        self.refused(REFUSED, ["of one cluster only"], "ctl", "init", "--endpoints", f"{self.hosts[0]},{self.hosts[2]}")
 
     def test_only_the_operator_gives_up_data_that_is_needed(self):
         self.join = self.hosts[0]
@@ -344,8 +349,8 @@ class Values(JoiningCase):
     def test_a_store_that_others_cannot_reach_is_no_founder(self):
         self.join = f"{self.hosts[1]}:7710"
         self.data(0).mkdir()
-        self.launch(0, [ORRERY, "store", "--join", self.join, "--advertise", f"{self.hosts[0]}:7710", "--listen-address", self.join,
-                        "--data-dir", self.data(0)])
+        self.launch(0, [ORRERY, "store", "--join", self.join, "--advertise", f"{self.hosts[0]}:7710",
+                        "--listen-address", self.join, "--data-dir", self.data(0)])
         self.until("it notices", lambda: "does not lead to this process" in page(self.hosts[1], "/ready", port=7790)[1])
         self.refused(UNAVAILABLE, ["correct its --advertise"], "ctl", "init", "--endpoints", self.join, "--timeout", 2)
         self.halt(0)
