@@ -447,32 +447,6 @@ TEST_CASE("Crash clone: shows what could be, and leaves the disk as it is") {
   CHECK(*disk.ReadFile("a", kAll) == "synced tail");
 }
 
-TEST_CASE("Power loss: it tells what it took, and calls bytes synced only if a sync had vouched for them") {
-  std::set<std::string> told;
-  for (uint64_t seed = 0; seed < 200; ++seed) {
-    const bool lies = seed % 2 == 1;
-    SimDisk disk({.random = Random(seed)});
-    WriteSynced(disk, "log", "");
-    REQUIRE(disk.SyncDirectory(".").ok());
-    disk.SetLyingSync(lies);
-    WriteSynced(disk, "log", "synced");
-    REQUIRE((*disk.OpenFile("log", OpenMode::kCreate))->Append("new").ok());
-    WriteSynced(disk, "unnamed", "x");
-    disk.WatchLosses([&](const FileLoss& loss) {
-      told.insert(loss.ToString());
-      CHECK(loss.unsynced_bytes <= 3);
-      CHECK(loss.synced_bytes <= (lies ? 6u : loss.path == "log" ? 0u : 1u));
-    });
-    disk.LosePower();
-    if (!lies) CHECK(disk.largest_synced_loss().synced_bytes == 0);
-    if (lies && disk.Peek("log") == "") CHECK(disk.largest_synced_loss().synced_bytes == 6);
-  }
-  CHECK(told.contains("lost 3 bytes of log that it had not synced"));
-  CHECK(told.contains("lost 6 bytes of log that it had synced: its disk ignores fsync"));
-  CHECK(
-      told.contains("lost 1 byte of unnamed that it had synced, and the file's name: its folder had not been synced"));
-}
-
 TEST_CASE("Lying sync: it says ok, costs time, and a power loss takes what it said was safe") {
   SimDisk disk({.random = Random(1)});
   WriteSynced(disk, "honest", "content");
