@@ -88,7 +88,8 @@ def wipe() -> None:
     """Deletes whatever a step may have made, Helm's records included, without waiting for any store."""
     kubectl("delete", "statefulsets,deployments,replicasets,cronjobs,jobs", "--all", "--cascade=orphan")
     kubectl("delete", "pods", "--all", "--grace-period=1")
-    kubectl("delete", "pvc,secrets,configmaps,pdb,controllerrevisions,events", "--all")
+    kubectl("delete", "pvc,secrets,configmaps,pdb,controllerrevisions", "--all")
+    kubectl("delete", "--raw", "/api/v1/namespaces/default/events")  # One by one, they would take minutes.
     kubectl("delete", "crd", "--all")
     kubectl("delete", "services", "--field-selector=metadata.name!=kubernetes")
 

@@ -1,6 +1,7 @@
 """The steps in which a cluster is founded, or must not be."""
 
 import json
+import pathlib
 import time
 
 from common import capture
@@ -67,6 +68,10 @@ def restore(release: Release) -> None:
     expect(bank_accounts() == accounts, "the restored accounts differ")
 
 
+def folder_of(pod: str) -> pathlib.Path:
+    return layout.VOLUMES / cluster.volume_of(f"data-{pod}") / "store"
+
+
 def empty(release: Release) -> None:
     """An upgrade over empty volumes founds nothing, and `ctl init` then does."""
     release.need()
@@ -81,7 +86,8 @@ def empty(release: Release) -> None:
     expect(not cluster.objects("jobs"), "the upgrade has left a job")
     for name in names:
         expect(status_page(name, "/caught-up")[0] == 503, f"{name} is ready without a cluster")
-        expect(not any((layout.VOLUMES / cluster.volume_of(f"data-{name}") / "store").iterdir()), f"{name} has written files")
+        expect(not (folder_of(name) / "IDENT").exists(), f"{name} belongs to a cluster")
     release.page.run("Founding")
     release.expect_stores(3)
+    expect(all((folder_of(name) / "IDENT").exists() for name in names), "a store has no identity in its volume")
     expect("app" not in json.dumps(ctl("user", "list")), "the new cluster has the old one's users")

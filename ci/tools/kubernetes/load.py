@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from common import Failure, capture
+from common import Failure, capture, say
 from kubernetes.cluster import PATIENCE_SECONDS, expect
 from kubernetes.page import FOLDER
 from resp import Error, Redis
@@ -74,6 +74,7 @@ class RedisClient:
         """The reply, which is an Error if the client has given up, and the number of attempts."""
         deadline, attempts = time.monotonic() + GIVE_UP_SECONDS, 1
         while isinstance(reply := self._attempt(*words), Error):
+            say(f"{words[0]} is retried after {time.monotonic() - deadline + GIVE_UP_SECONDS:.1f} s: {reply[1:]}")
             self.close()
             if time.monotonic() > deadline:
                 break

@@ -33,6 +33,8 @@ def parse_arguments() -> argparse.Namespace:
     mode.add_argument("--attach", action="store_true",
                       help="run the steps on the Kubernetes that --keep keeps; its image changes only with --programs")
     mode.add_argument("--enter", nargs=argparse.REMAINDER, help="run a command, or a shell, where --keep's kubectl and helm work")
+    if sys.argv[1:2] == ["--enter"]:  # argparse would take a `--` in the command for its own.
+        return parser.parse_args([], argparse.Namespace(enter=sys.argv[2:]))
     return parser.parse_args()
 
 

@@ -102,8 +102,19 @@ def grow(release: Release) -> set[int]:
     ids = {pod: store["store"] for pod, store in stores("up").items()}
     old = next(member["store"] for member in ctl("member", "list")["members"] if member["store"] != ids["db-4"])
     kubectl("exec", "db-0", "--", "orrery", "ctl", "member", "replace", "--old", old, "--store", ids["db-4"], "--timeout", 120)
-    eventually("a replica on a new store", lambda: any(stores("up")[pod]["replicas"] for pod in ("db-3", "db-4")))
-    return {ids["db-3"], ids["db-4"]}
+    new = {ids["db-3"], ids["db-4"]}
+    eventually("data on a new store", lambda: move_data_to(new))
+    return new
+
+
+def move_data_to(new: set[int]) -> bool:
+    """Whether the largest region has a replica on one of these stores. If not, it tries to move one, which PD may refuse."""
+    region = max(ctl("region", "list"), key=lambda each: each["size_bytes"])
+    holders = {peer["store"] for peer in region["peers"]}
+    if not holders & new:
+        capture(["kubectl", "exec", "db-0", "--", "orrery", "ctl", "region", "move", "--region", region["id"],
+                 "--from", min(holders), "--to", min(new), "--timeout", 60], 120)
+    return bool(holders & new)
 
 
 def volume(release: Release) -> None:

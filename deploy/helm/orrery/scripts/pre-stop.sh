@@ -5,6 +5,9 @@ end=$(($(date +%s) + $1))
 # A store that has not joined has nothing that the others need.
 [ -e "$ORRERY_DATA_DIR/IDENT" ] || exit 0
 
+# Meanwhile the Service stops sending clients here. Those that lose their connection then find a store that runs.
+sleep 3
+
 until orrery ctl store can-stop --store "$ORRERY_ADVERTISE:7700" --wait --timeout 5; do
   # Without its Service, the release is being uninstalled, and the others will not return.
   getent hosts "${ORRERY_ADVERTISE#*.}" >/dev/null || exit 0
