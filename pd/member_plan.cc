@@ -86,10 +86,7 @@ class PdMemberPlanner {
       if (member.life.store == life.store) return !member.learner || member.life != life;
       return !member.learner && member.life.store != leaving && SharesHost(member.life.store, life.store);
     };
-    // A new leader counts no store as silent at first, so it must have heard this one itself.
-    const PdMember* const learner = MemberOn(life.store);
-    const bool is_heard = store.report.life == life || (learner != nullptr && learner->caught_up);
-    return is_heard && IsFit(store) && std::ranges::none_of(members_, is_in_the_way);
+    return IsFit(store) && std::ranges::none_of(members_, is_in_the_way);
   }
 
   /// Of the voters after a change. Either store may be invalid.
@@ -106,13 +103,13 @@ class PdMemberPlanner {
     return closeness;
   }
 
-  /// The stores that could take the place of `leaving`, the best first. Among equals, that is a learner of an earlier
-  /// attempt.
+  /// The stores that could take the place of `leaving`, the best first. A learner of an earlier attempt is best, so
+  /// that every leader chooses the same.
   std::vector<StoreLife> Newcomers(StoreId leaving) const {
-    std::map<std::tuple<Closeness, bool, uint32_t, StoreId>, StoreLife> by_cost;
+    std::map<std::tuple<bool, Closeness, uint32_t, StoreId>, StoreLife> by_cost;
     for (const auto& [id, store] : view_.stores()) {
       if (!MayJoin(store, leaving)) continue;
-      by_cost[{ClosenessWith(id, leaving), MemberOn(id) == nullptr, store.report.leader_rank, id}] = store.record.life;
+      by_cost[{MemberOn(id) == nullptr, ClosenessWith(id, leaving), store.report.leader_rank, id}] = store.record.life;
     }
     std::vector<StoreLife> newcomers;
     newcomers.reserve(by_cost.size());

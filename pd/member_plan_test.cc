@@ -75,8 +75,7 @@ TEST_CASE("PD's members: a newcomer is heard, healthy, and on a host without a m
   }
   CHECK(PlannedForPd(b.Store(4, "h1"), PdGroup({1, 2, 3})) == "");
   CHECK(PlannedForPd(b.Store(4, "h3"), PdGroup({1, 2, 3})) == "+4-3");
-  b.view = ClusterView(b.state);  // A new leader has heard nobody, but sees its learner.
-  CHECK(PlannedForPd(b, PdGroup({1, 2, 3})) == "");
+  b.view = ClusterView(b.state);  // A new leader has heard nobody yet, and goes on with the learner.
   CHECK(PlannedForPd(b, PdGroup({1, 2, 3}, {}, {4})) == "+4-3");
 }
 

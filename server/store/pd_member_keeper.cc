@@ -23,6 +23,8 @@ namespace {
 constexpr Duration kPdMembersInterval = milliseconds(500);
 /// Then it plans anew. A learner keeps catching up meanwhile.
 constexpr Duration kPdMemberChangeTimeout = seconds(3);
+/// A new leader takes every store for alive and healthy, until it has reported or been silent for 5 s.
+constexpr Duration kPdNewcomerDelay = seconds(7);
 /// An operator's change promotes a learner within a tick of its catching up.
 constexpr Duration kPdLearnerGrace = seconds(10);
 
@@ -68,6 +70,8 @@ void PdMemberKeeper::Look() {
   if (std::exchange(members_since_, peer->conf_since()) != peer->conf_since()) unchanged_from_ = now;
   const std::optional<PdMemberChange> change = PlanPdMembers(coordinator->view(), PdMembersOf(*peer), parts_.wanted);
   if (!change || (change->is_cleanup && now < unchanged_from_ + kPdLearnerGrace)) return;
+  const bool adds_learner = change->coming && peer->region().MemberOn(change->coming->store) == nullptr;
+  if (adds_learner && now < unchanged_from_ + kPdNewcomerDelay) return;
 
   MembershipWish wish{.add = {}, .remove = {}, .as_of = peer->applied()};
   if (change->coming) {
