@@ -21,7 +21,8 @@ NO_PROGRESS, HARNESS, UNDECIDED = 11, 14, 15
 TINY = 'title = "t"\n[run]\nsafety_seconds = 1\n[[workload]]\nname = "register"\nclients = 2\n'
 FAULT = '[[fault]]\nkind = "{}"\nevery_seconds = 0.2\nlasts_seconds = [0.05, 0.1]\n'
 # Runs out of its events, always in the same phase.
-FAILS = TINY.replace("[run]\nsafety_seconds = 1", "[cluster]\nrandom_knobs = false\n[run]\nsafety_seconds = 60\nevents_max = 5000")
+FAILS = TINY.replace("[run]\nsafety_seconds = 1",
+                     "[cluster]\nrandom_knobs = false\n[run]\nsafety_seconds = 60\nevents_max = 5000")
 CALM = 'title = "t"\n[cluster]\nstores = 3\nplacement = true\nrandom_knobs = false\n'
 
 
