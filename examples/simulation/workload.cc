@@ -10,7 +10,7 @@ namespace {
 
 using orrery::Status;
 
-constexpr uint64_t kSeats = 40;
+constexpr uint64_t kSeats = 10;
 
 class Tickets : public orrery::simulation::Workload {
  public:

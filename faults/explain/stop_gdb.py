@@ -4,7 +4,7 @@ import gdb  # type: ignore[import]
 
 # Frames that only stop the program or record the failure. Whoever called them has the evidence.
 MESSENGERS = ("orrery_violation", "BreakAtEvent::", "ClusterOracle::Break", "SimCluster::Break", "ModuleWorkload::Call::Fail",
-              "AssertionFailed", "Forbidden", "RaftLaws::Break", "RegionLaws::Break")
+              "AssertionFailed", "Forbidden", "Laws::Broken")
 SYSTEM_LIBRARIES = ("/libc.so", "/libstdc++.so", "/libgcc_s.so")
 NO_VARIABLES = """This code was built without variables for the debugger. The preset `dev` has them, and gives the same run:
     cmake --preset dev && cmake --build --preset dev --target orrery-sim

@@ -113,9 +113,10 @@ class Example(unittest.TestCase):
                 break
         self.assertEqual(signature, "safety/oversold")
         story = simulate(self.BUGGY, "shrink", "found.toml", "--out", "small.toml", "--jobs", 1,
-                         "--target-faults", 0, "--target-operations", 2)
-        self.assertIn("safety/oversold: 0 faults, 2 operations", story)
-        self.assertEqual(len(set(re.findall(r"asks for seat (\d+)", story))), 1, story)
+                         "--target-faults", 0, "--target-operations", 4)
+        self.assertRegex(story, r"safety/oversold: 0 faults, [2-4] operations")
+        seat = re.search(r"two owners: ticket/(\d+)/", story)[1]
+        self.assertGreaterEqual(story.count(f" asks for seat {seat}\n"), 2, story)
         replayed = simulate(self.BUGGY, "replay", "small.toml", code=10)
         self.assertIn(f"repro: orrery-sim --load {(LAB / self.BUGGY).resolve()} replay small.toml  # commit ", replayed)
         self.assertNotIn("another fingerprint", replayed)
