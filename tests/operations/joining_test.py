@@ -125,7 +125,7 @@ class Manual(JoiningCase):
 
         def on_workstation(commands):
             script = "\n".join([WORKSTATION, *map(self.typed, commands)])
-            return must(["bash", "-e", "-c", script], "the manual's commands", 4 * PATIENCE_SECONDS, cwd=self.folder, env=ENVIRONMENT)
+            return must(["bash", "-e", "-c", script], "the manual", 4 * PATIENCE_SECONDS, cwd=self.folder, env=ENVIRONMENT)
 
         def on_machine(machine):
             *first, last = map(self.typed, on_each_machine)
