@@ -64,8 +64,11 @@ class RedisClient:
         try:
             if not self._connection:
                 self._connection = ServiceConnection()
+                # A store hashes a password when it first sees it. On a busy machine, giving that up only adds work.
+                self._connection.socket.settimeout(GIVE_UP_SECONDS)
                 if (reply := self._connection("AUTH", "app", (FOLDER / "app.txt").read_text().strip())) != "OK":
                     return reply
+                self._connection.socket.settimeout(ATTEMPT_SECONDS)
             return self._connection(*words)
         except OSError as error:
             return Error(f"-{error}")
