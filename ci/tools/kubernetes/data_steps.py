@@ -78,7 +78,9 @@ def empty(release: Release) -> None:
     release.is_installed = False
     names = sorted(cluster.pods())
     kubectl("scale", "statefulset/db", "--replicas=0")
-    kubectl("delete", "pods", "--all", "--grace-period=1")
+    for name in names:  # The last one would wait for the others. One may be gone already.
+        capture(["kubectl", "exec", name, "--", "sh", "-c", "kill 1"], 60)
+    eventually("the end of the pods", lambda: not cluster.pods())
     release.page.run("Uninstalling", 1)
     page.shell("helm upgrade db deploy/helm/orrery --reuse-values")
     eventually("blank stores", lambda: all(status_page(name, "/health")[0] == 200 for name in names))
