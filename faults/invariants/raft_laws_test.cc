@@ -11,8 +11,6 @@ namespace orrery::faults {
 namespace {
 
 using raft::ConfState;
-using raft::Member;
-using raft::MemberRole;
 using raft::RaftView;
 using raft::Role;
 
@@ -20,7 +18,7 @@ constexpr RegionId kRegion{1};
 
 ConfState Voters(std::initializer_list<uint64_t> peers) {
   ConfState conf;
-  for (const uint64_t peer : peers) conf.members.push_back(Member{PeerId(peer), MemberRole::kVoter, {}});
+  for (const uint64_t peer : peers) conf.members.push_back(raft::Member{PeerId(peer), raft::MemberRole::kVoter, {}});
   return conf;
 }
 
@@ -90,9 +88,9 @@ TEST_CASE("RaftLaws: what a majority holds may be committed, the rest not") {
 TEST_CASE("RaftLaws: a commit under a joint configuration needs the old half as well") {
   Story story;
   story.Elect();
-  story.conf.members[1].role = MemberRole::kOutgoingVoter;
-  story.conf.members[2].role = MemberRole::kOutgoingVoter;
-  story.conf.members.push_back(Member{PeerId(4), MemberRole::kIncomingVoter, {}});
+  story.conf.members[1].role = raft::MemberRole::kOutgoingVoter;
+  story.conf.members[2].role = raft::MemberRole::kOutgoingVoter;
+  story.conf.members.push_back(raft::Member{PeerId(4), raft::MemberRole::kIncomingVoter, {}});
   story.See(Story::View(4, 5, 0, 11, 9));
   story.See(Story::Leading(Story::View(1, 5, 1, 11, 11)));
   CHECK(story.broken == "durable-quorum");
