@@ -14,7 +14,6 @@
 #include "api/protocol/http/http_door.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
-#include "runtime/disk.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/mutex.h"
 #include "runtime/fiber/scheduler.h"
@@ -128,12 +127,13 @@ class PlaceSearch {
     if (request.process() != process_) return {StatusCode::kWrongTarget, "the process has restarted"};
     Place place{.cluster = ClusterId(request.cluster()), .store = StoreId(request.store()), .known = {}};
     place.known.stores = FoundersOf(request.founders());
-    for (const StoreAddress& founder : place.known.stores) place.known.drivers.push_back(founder.store);
-    const auto is_store = [](StoreId store) { return store.valid() && !IsClientNode(NodeIdOf(store)); };
+    const auto is_store = [](const StoreAddress& each) {
+      return each.store.valid() && !IsClientNode(NodeIdOf(each.store));
+    };
     const bool names_self =
         std::ranges::count(place.known.stores, StoreAddress{.store = place.store, .address = options_.address}) == 1;
     if (request.step() != clusterpb::AdoptRequest::BEGIN || !place.cluster.valid() || request.cluster() > INT64_MAX ||
-        !names_self || !std::ranges::all_of(place.known.drivers, is_store)) {
+        !names_self || !std::ranges::all_of(place.known.stores, is_store)) {
       return {StatusCode::kInvalidArgument, "the request does not make this process a founder of a cluster"};
     }
     Settle(place, place.known.stores);
@@ -299,9 +299,8 @@ class PlaceSearch {
   /// A founder may have been replaced before it could register. The placement driver has then never heard of its
   /// directory, and would take it for the newer one. If the placement driver does not answer, it may need this founder.
   Status CheckFounderIsCurrent(const Place& place) {
-    bool is_founding = false;
-    runtime_.offload.Run(Lane::kBackground, [&] { is_founding = runtime_.disk.Exists(kFoundingFile).value_or(false); });
-    if (!is_founding || place.known.stores.empty()) return Status::Ok();
+    // A founder's file CLUSTER names no members until the placement driver has answered its first heartbeat.
+    if (!place.known.drivers.empty() || place.known.stores.empty()) return Status::Ok();
     ORRERY_ASSIGN_OR_RETURN(const ClusterLine line, dialer_.LineTo(place.cluster));
     IdChoice choice(line, place.cluster, place.known.stores, options_.address);
     if (!IsAnyOtherInitialised(line, place) || !choice.Look().ok()) return Status::Ok();
