@@ -16,7 +16,8 @@ class Page(unittest.TestCase):
 
     def test_every_table_of_figures_belongs_to_a_command(self):
         text = bench_page.PAGE.read_text()
-        self.assertEqual([command.split()[1] for command in bench_page.BLOCK.findall(text)], ["large", "ratios", "release", "writes"])
+        parts = [command.split()[1] for command in bench_page.BLOCK.findall(text)]
+        self.assertEqual(parts, ["large", "ratios", "release", "writes"])
         self.assertEqual(len(bench_page.STAMP.findall(text)), 1)
         self.assertNotIn("--:", bench_page.BLOCK.sub("", text))
 

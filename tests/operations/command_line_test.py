@@ -60,7 +60,8 @@ class CommandLine(ClusterCase):
             self.assertNotIn("refused the connection", cluster.log(3).read_text())
             cluster.stop(1, kill=True)
             self.assertIn("store 1 does not answer", capture([ORRERY, "ctl", "health", *endpoints]).output)
-        for endpoints, code, cause in ((absent, 3, absent), (",".join(addresses), 6, "of cluster 8"), ("no where", 1, "no where")):
+        wrong = ((absent, 3, absent), (",".join(addresses), 6, "of cluster 8"), ("no where", 1, "no where"))
+        for endpoints, code, cause in wrong:
             done = capture([ORRERY, "kv", "get", "k", "--endpoints", endpoints])
             self.assertEqual(done.exit_code, code)
             self.assertIn(cause, done.errors)

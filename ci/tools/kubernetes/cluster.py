@@ -23,7 +23,12 @@ def expect(condition: object, complaint: str) -> None:
 
 def eventually(what: str, condition: Callable[[], T | None]) -> T:
     """The first true result. It asks once a second, because most conditions start a process."""
-    result: T = wait_for(what, PATIENCE_SECONDS, lambda: condition() or time.sleep(0.7))
+    def ask() -> T | None:
+        if not (answer := condition()):
+            time.sleep(0.7)
+        return answer
+
+    result: T = wait_for(what, PATIENCE_SECONDS, ask)
     return result
 
 
