@@ -14,6 +14,7 @@ import time
 from typing import NamedTuple
 
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
+PF_EXITING = 4
 TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 
 
@@ -63,6 +64,13 @@ def descendants(root: int) -> list[int]:
     return found
 
 
+def _is_exiting(process: int) -> bool:
+    try:
+        return bool(int(pathlib.Path(f"/proc/{process}/stat").read_bytes().rpartition(b")")[2].split()[6]) & PF_EXITING)
+    except OSError:
+        return True
+
+
 def end_descendants(patience: float = 5.0) -> None:
     """Sends SIGTERM to every descendant, and SIGKILL after `patience` seconds. Blocks until none is left.
 
@@ -81,4 +89,7 @@ def end_descendants(patience: float = 5.0) -> None:
             except PermissionError:
                 foreign.add(process)
         asked |= left
+        # The first process of a PID namespace cannot finish its exit until our caller has reaped the orphans from there.
+        if time.monotonic() >= ends + patience and all(map(_is_exiting, left)):
+            return
         time.sleep(0.02)
