@@ -42,7 +42,7 @@ struct JoinedScene {
     machines.SwitchOn(machine);
   }
   std::string Outcome() {
-    machines.Run(seconds(3));
+    machines.Run(seconds(10));
     return machines.failure().value_or(Failure{.outcome = "ok"}).outcome;
   }
 
