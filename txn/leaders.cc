@@ -219,7 +219,7 @@ void Leaders::LearnSafePoints() {
   while (true) {
     safe_point_wanted_.Await([this] { return std::exchange(wants_safe_point_, false); });
     // As they are before the question. An earlier leader has confirmed its leadership after it had adopted a point.
-    std::vector<std::pair<std::shared_ptr<Led>, uint64_t>> asking;
+    std::vector<std::pair<std::weak_ptr<Led>, uint64_t>> asking;  // One that ends meanwhile frees its memory.
     for (const auto& [region, led] : led_) {
       if (!led->knows_safe_point()) asking.emplace_back(led, led->leadership->region().epoch.version);
     }
@@ -230,7 +230,9 @@ void Leaders::LearnSafePoints() {
       runtime_.scheduler.SleepFor(kTimestampPause);
       continue;
     }
-    for (const auto& [led, version] : asking) {
+    for (const auto& [asked, version] : asking) {
+      const std::shared_ptr<Led> led = asked.lock();
+      if (led == nullptr) continue;
       led->adopted = std::max(led->adopted, *safe);
       led->asked_at_version = version;
     }
@@ -299,18 +301,21 @@ void Leaders::LearnReads() {
   while (true) {
     begun_.Await([this] { return !new_.empty(); });
     // Only those that began before the timestamp was asked for: it is above what earlier leaders have answered.
-    std::vector<std::shared_ptr<Led>> learning;
-    learning.swap(new_);
+    const std::vector<std::weak_ptr<Led>> learning(new_.begin(), new_.end());
+    new_.clear();
     const Result<Timestamp> now = TakeTimestamp(Deadline::After(runtime_.clock.Now(), kTimestampPatience.Get()));
     if (!now.ok()) {
       ORRERY_PROBE(runtime_.probes, "txn.leaders.no_timestamp");
-      for (std::shared_ptr<Led>& led : learning) {
-        if (led->leadership != nullptr) new_.push_back(std::move(led));
+      for (const std::weak_ptr<Led>& asked : learning) {
+        std::shared_ptr<Led> led = asked.lock();
+        if (led != nullptr && led->leadership != nullptr) new_.push_back(std::move(led));
       }
       runtime_.scheduler.SleepFor(kTimestampPause);
       continue;
     }
-    for (const std::shared_ptr<Led>& led : learning) {
+    for (const std::weak_ptr<Led>& asked : learning) {
+      const std::shared_ptr<Led> led = asked.lock();
+      if (led == nullptr) continue;
       led->knows_reads = true;
       led->newest_version = std::max(led->newest_version, *now);  // What earlier leaders committed is older.
     }

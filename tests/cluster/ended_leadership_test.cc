@@ -1,0 +1,47 @@
+#include <doctest/doctest.h>
+
+#include <memory>
+
+#include "faults/cluster/sim_cluster.h"
+#include "runtime/fiber/domain.h"
+#include "runtime/fiber/scheduler.h"
+#include "server/node/store_data.h"
+#include "server/node_layers.h"
+#include "tests/cluster/cluster_fixture.h"
+#include "txn/leaders.h"
+
+namespace orrery {
+namespace {
+
+TEST_CASE("Leaders: a leadership that ends is freed although the placement driver has not answered about it") {
+  Cluster cluster({.stores = 1, .founders = 1});
+  REQUIRE(cluster.Initialise().ok());
+  REQUIRE(cluster.Put("k", "v").ok());
+  StoreData& data = LayersOf(*cluster.world().NodeOf(NodeId(1)))->data;
+  Leadership& leadership = *data.transactional().Find(kFirstRegion).value()->leadership;
+  CHECK(cluster.Run([&](KvClient&, AdminClient&) {
+    Runtime& runtime = cluster.world().RuntimeOf(faults::kOperatorNode);
+    const GarbagePoints points;
+    txn::Leaders leaders(runtime, [&](RegionId) -> const GarbagePoints& { return points; });
+    int questions = 0;
+    const auto answer_late = [&](Deadline) -> Result<Timestamp> {
+      ++questions;
+      runtime.scheduler.SleepFor(seconds(2));
+      return Timestamp(1);
+    };
+    leaders.UseTimestamps(answer_late);
+    leaders.UseSafePoints(answer_late);
+    const Task reads = runtime.domain.Spawn("reads", [&] { leaders.LearnReads(); });
+    const Task safe_points = runtime.domain.Spawn("safe points", [&] { leaders.LearnSafePoints(); });
+    leaders.OnLeadershipBegins(leadership);
+    const std::weak_ptr<txn::Led> led = leaders.Find(kFirstRegion).value();
+    runtime.scheduler.SleepFor(seconds(1));
+    REQUIRE(questions == 2);
+    leaders.OnLeadershipEnds(kFirstRegion);
+    CHECK(led.expired());
+    runtime.scheduler.SleepFor(seconds(2));  // The answers find nobody.
+  }));
+}
+
+}  // namespace
+}  // namespace orrery
