@@ -140,9 +140,10 @@ Subject SubjectOfWitness(const Timeline& timeline, const Named& named) {
   if (subject.keys.empty()) subject.keys = FirstOf(KeysOfWaitingClient(timeline), kSubjectKeysMax);
   if (!subject.keys.empty() || !subject.txns.empty() || !subject.regions.empty()) return subject;
   // As after an assertion: what was being done last is the best guess.
-  const uint64_t last = timeline.events[*timeline.violation].event;
-  for (size_t i = *timeline.violation + 1; i-- > 0 && timeline.events[i].event + 1 >= last;) {
+  const TimelineEvent& last = timeline.events[*timeline.violation];
+  for (size_t i = *timeline.violation + 1; i-- > 0 && timeline.events[i].event + 1 >= last.event;) {
     const TimelineEvent& event = timeline.events[i];
+    if (last.kind == "exit" && event.lane != last.lane) continue;
     subject.regions.insert(event.regions.begin(), event.regions.end());
     if (subject.keys.empty()) subject.keys = SubjectOfEvent(event).keys;
     if (subject.txns.empty()) subject.txns = SubjectOfEvent(event).txns;
