@@ -225,7 +225,7 @@ class Serve(harness.Case):
                 (whole[:5], 1, "cut off after 5 bytes"),
                 (whole[:-1], 1, "cut off"),
                 (whole.replace(b"title", b"Title"), 1, "damaged at byte"),
-                (with_frame_edited(whole, 0, lambda setup: setup[:2] + b"~" + setup[3:]), 1, "recorded by another build (~"),
+                (with_frame_edited(whole, 0, lambda setup: setup[:2] + b"~" + setup[3:]), 1, "by another build (commit ~"),
                 (with_frame_edited(whole, -1, lambda end: end.replace(fingerprint, fingerprint[::-1])), 13, "not reproduced")]:
             file.write_bytes(content)
             got, out, err = self.simulator("replay", file)

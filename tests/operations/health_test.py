@@ -149,7 +149,7 @@ class Health(ClusterCase):
                 if words[0] == "orrery":
                     subprocess.run([ORRERY, *words[1:], "--config", cluster.config], check=True, timeout=300)
                     continue
-                self.assertEqual(words[-2:], ["restart", f"orrery@{store}"])
+                self.assertEqual(words, ["ssh", f"db{store}", "sudo", "systemctl", "restart", "orrery"])
                 cluster.stop(store, kill=False)
                 cluster.start(store)
                 restarted.append(store)
