@@ -58,9 +58,10 @@ def declared_metrics() -> set[str]:
 
 @functools.cache
 def build_names() -> set[str]:
-    """CMake's targets and functions, which begin as metrics do."""
-    return {name for path in tree_files() if path.name == "CMakeLists.txt" or path.suffix == ".cmake"
-            for name in re.findall(r"orrery_\w+", path.read_text())}
+    """CMake's targets and functions, and the functions for debuggers, which all begin as metrics do."""
+    of_cmake = {name for path in tree_files() if path.name == "CMakeLists.txt" or path.suffix == ".cmake"
+                for name in re.findall(r"orrery_\w+", path.read_text())}
+    return of_cmake | set(re.findall(r'extern "C" void (orrery_\w+)', sources()))
 
 
 def simple_commands(line: str) -> Iterator[list[str]]:
@@ -143,6 +144,8 @@ class Names:
             if SETTING.fullmatch(name) and not name.startswith("orrery_"):
                 if name not in self.key_names and name not in source_words():
                     yield f"nothing is called {name}"
+            elif name.endswith(".crt") and f'"{name}"' in sources():
+                continue  # A file that the program reads.
             elif DOTTED.fullmatch(name) and (section in self.sections or ("_" in rest and rest in self.key_names)):
                 if not (section == "redis" and rest in self.programs.served.lua_names):
                     keys.append(name)
