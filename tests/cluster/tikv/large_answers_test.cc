@@ -1,3 +1,5 @@
+#include <cstdlib>
+
 #include "api/keys.h"
 #include "api/limits.h"
 #include "tests/cluster/tikv/routing_client.h"
@@ -56,7 +58,9 @@ TEST_CASE("Large answers: a raw scan of a region that no response holds succeeds
     const auto pairs_of = [](const kvrpcpb::RawScanResponse& response) { return response.kvs_size(); };
     const std::vector<int> responses =
         ScanByRegions<kvrpcpb::RawScanResponse>(client, KeyMode::kRaw, "RawScan", kvrpcpb::RawScanRequest(), pairs_of);
-    CHECK(responses == std::vector{kValues / 2, kValues / 2});
+    REQUIRE(responses.size() == 2);
+    CHECK(responses[0] + responses[1] == kValues);
+    CHECK(std::abs(responses[0] - responses[1]) <= 2);  // A border is found to within one key.
   });
 }
 
