@@ -70,7 +70,8 @@ std::optional<Failure> JoiningDrill::Run(Duration patience) {
     if (!Settle("join")) return machines_.failure();
     goes_on = choice < 2 ? HideDisks(random) : choice == 2 ? RemoveAndRejoin(random) : RestartInTurn(random);
   }
-  if (goes_on && TryReplacedDisks() && JudgeWrites()) ORRERY_PROBE(world_.probes(), "faults.joining.finished");
+  if (goes_on && TryReplacedDisks(random_.Split("return")) && JudgeWrites())
+    ORRERY_PROBE(world_.probes(), "faults.joining.finished");
   return machines_.failure();
 }
 
@@ -205,13 +206,18 @@ bool JoiningDrill::HideDisks(Random random) {
 }
 
 /// The mount returns after an empty directory has taken its place. If the cluster refuses it, the operator goes back.
-bool JoiningDrill::TryReplacedDisks() {
+bool JoiningDrill::TryReplacedDisks(Random random) {
   for (size_t i = 0; i < Machines::kCount; ++i) {
     if (replaced_[i] == nullptr) continue;
     if (!Settle("return")) return false;
     machines_.SwitchOff(i, sim::CrashKind::kProcessKill);
     Machines::Disk substitute = machines_.ExchangeDisk(i, std::move(replaced_[i]));
     machines_.SwitchOn(i);
+    if (random.Chance(0.5)) {
+      Partition(random);
+      machines_.Run(milliseconds(random.Between(0, 6000)));
+      world_.HealNetwork();
+    }
     if (!machines_.Run(patience_, [&] { return machines_.IsRefused(i) || machines_.IsRegistered(i); })) {
       return NoProgress("return", "a directory that was replaced is neither accepted nor refused");
     }

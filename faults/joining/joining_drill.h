@@ -28,7 +28,7 @@ class JoiningDrill {
   bool HideDisks(Random random);
   bool RemoveAndRejoin(Random random);
   bool RestartInTurn(Random random);
-  bool TryReplacedDisks();
+  bool TryReplacedDisks(Random random);
   bool JudgeWrites();
 
   void DisturbFounding(Random& random);

@@ -200,6 +200,11 @@ bool Machines::IsRegistered(size_t machine) {
   return LayersOf(*world_.NodeOf(ProcessOf(machine)))->services.driver()->agent()->registration().ok();
 }
 
+bool Machines::HoldsDriver(size_t machine) {
+  const Store* const store = RunningStore(machine);
+  return store != nullptr && store->peers().contains(kPdRegion);
+}
+
 std::set<Machines::Life> Machines::RunningLives() {
   std::set<Life> lives;
   for (size_t i = 0; i < kCount; ++i) {
@@ -212,9 +217,8 @@ std::vector<Region> Machines::Groups() {
   std::vector<Region> groups;
   for (const auto& [id, region] : regions()) groups.push_back(region);
   for (size_t i = 0; i < kCount; ++i) {
-    const Store* const store = RunningStore(i);
-    if (store == nullptr || StoreOn(i) != oracle_.LeaderOf(kPdRegion) || !store->peers().contains(kPdRegion)) continue;
-    if (const Peer& peer = *store->peers().at(kPdRegion); peer.is_leader()) groups.push_back(peer.region());
+    if (!HoldsDriver(i) || StoreOn(i) != oracle_.LeaderOf(kPdRegion)) continue;
+    if (const Peer& peer = *RunningStore(i)->peers().at(kPdRegion); peer.is_leader()) groups.push_back(peer.region());
   }
   return groups;
 }
@@ -358,9 +362,9 @@ void Machines::CheckPlace(size_t machine) {
                  fmt::format("machine {} became store {} of cluster {}, although cluster {} was initialised",
                              machine + 1, place.store.value(), place.cluster.value(), initialised_.value())});
   }
-  const size_t owner = owners_.try_emplace({place.cluster, place.store}, machine).first->second;
+  const auto [cluster, owner] = owners_.try_emplace(place.store, place.cluster, machine).first->second;
   if (owner != machine) {
-    return Fail({sim::ExitCode::kSafety, "joining-id-twice", "",
+    return Fail({sim::ExitCode::kSafety, cluster == place.cluster ? "joining-id-twice" : "joining-second-cluster", "",
                  fmt::format("{} and {} have both become store {}", AddressOf(owner), AddressOf(machine),
                              place.store.value())});
   }
@@ -393,8 +397,8 @@ void Machines::CheckReplacement(StoreLife life) {
 /// A second founding may reuse the cluster's id, but not the directories of the first.
 void Machines::CheckFounders() {
   for (size_t i = 0; i < kCount; ++i) {
+    if (!HoldsDriver(i)) continue;
     const Store* const store = RunningStore(i);
-    if (store == nullptr || !store->peers().contains(kPdRegion)) continue;
     if (!initialised_.valid()) initialised_ = store->parts().cluster;
     for (const RegionMember& member : store->peers().at(kPdRegion)->region().members) {
       if (AddedAt(member.peer) != LogIndex(0)) continue;

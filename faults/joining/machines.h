@@ -58,6 +58,8 @@ class Machines {
   bool IsRefused(size_t machine) const { return machines_[machine].phase == Phase::kRefused; }
   /// Whether its store runs, and the placement driver has accepted it.
   bool IsRegistered(size_t machine);
+  /// Whether its store runs, and has a replica of the placement driver.
+  bool HoldsDriver(size_t machine);
   /// The store that it has started on its present disk; invalid if none.
   StoreId StoreOn(size_t machine) const;
   /// Where that store answers health checks. Requires: StoreOn(machine) is valid.
@@ -128,7 +130,7 @@ class Machines {
   std::map<NodeId, Status> exits_;  ///< That the supervisor has yet to see.
   ClusterId initialised_;           ///< Invalid until a founder has a replica.
   std::map<PeerId, StoreLife> founders_;
-  std::map<std::pair<ClusterId, StoreId>, size_t> owners_;
+  std::map<StoreId, std::pair<ClusterId, size_t>> owners_;  ///< The first cluster and machine to have that id.
   std::map<StoreId, Incarnation> latest_lives_;
   std::map<StoreId, std::vector<Incarnation>> lives_;  ///< In the order in which they first started.
   std::set<StoreId> returned_;                         ///< Last started on a directory that is not their newest.

@@ -90,6 +90,37 @@ TEST_CASE("Joining: a store is stopped while another one is down") {
   CHECK(scene.Outcome() == "joining-lost-majority");
 }
 
+TEST_CASE("Joining: a founder that was replaced before it registered is refused, also if it starts before the others") {
+  sim::World world({.choices = {.seed = 1}});
+  Machines machines(world, {.placement = true, .options = DrawStoreOptions(Random(1), false)}, Random(1));
+  const auto init = [](Runtime& runtime, joining::Dialer& dialer) {
+    const Deadline deadline = Deadline::After(runtime.clock.Now(), seconds(30));
+    return joining::FoundCluster(runtime, dialer, Machines::Addresses(3), true, deadline).status();
+  };
+  for (size_t i = 0; i < 3; ++i) machines.SwitchOn(i);
+  machines.Start(0, init);
+  REQUIRE(machines.Run(seconds(30), [&] { return machines.HoldsDriver(2); }));
+  REQUIRE_FALSE(machines.IsRegistered(2));
+  machines.SwitchOff(2, sim::CrashKind::kProcessKill);
+  Machines::Disk founder = machines.ExchangeDisk(2, nullptr);
+  machines.SwitchOn(2);
+  REQUIRE(machines.Run(seconds(60), [&] { return machines.Unsettled().empty(); }));
+
+  for (size_t i = 0; i < 3; ++i) machines.SwitchOff(i, sim::CrashKind::kProcessKill);
+  Machines::Disk successor = machines.ExchangeDisk(2, std::move(founder));
+  machines.SwitchOn(2);
+  machines.Run(seconds(10));
+  for (const size_t machine : {0, 1}) machines.SwitchOn(machine);
+  machines.Run(seconds(30), [&] { return machines.IsRefused(2) || machines.IsRegistered(2); });
+  CHECK(machines.IsRefused(2));
+
+  machines.SwitchOff(2, sim::CrashKind::kProcessKill);
+  machines.ExchangeDisk(2, std::move(successor));
+  machines.SwitchOn(2);
+  CHECK(machines.Run(seconds(60), [&] { return machines.Unsettled().empty(); }));
+  for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
+}
+
 TEST_CASE("Joining drill: the founders' disks hang") {
   sim::World world({.choices = {.seed = 1}});
   SimCluster earlier(world, {.placement = true, .options = DrawStoreOptions(Random(1), false)});

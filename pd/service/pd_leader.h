@@ -73,10 +73,11 @@ class PdLeader final : public LeadershipListener {
   struct StoreProgram {
     uint32_t version_max = kFirstClusterVersion;
     uint32_t prepared_version = kFirstClusterVersion;
-    uint32_t replicas = 0;  ///< Of data regions.
+    uint32_t replicas = 0;    ///< Of data regions.
+    bool is_founder = false;  ///< `ctl init` has adopted this directory.
   };
   /// 0 once the store is registered; else the version that it must prepare first. Errors of DecideRegister and
-  /// CheckStoreVersion, and kConflict for an unknown store that holds replicas.
+  /// CheckStoreVersion, and kConflict for an unknown store that holds replicas, or a founder that was replaced.
   Result<uint32_t> Register(const Registration& store, const StoreProgram& program);
   /// Errors of DecideVersion; kVersionMismatch.
   Status FinalizeVersion(uint32_t version, const std::vector<StoreLife>& prepared);

@@ -48,6 +48,13 @@ Result<uint32_t> PdLeader::Register(const Registration& store, const StoreProgra
   const StoreId id = store.life.store;
   const auto decide = [&](const PdState& state) -> Result<PdCommand> {
     ORRERY_RETURN_IF_ERROR(CheckStoreVersion(state, id, program.version_max));
+    // A founder that was replaced before it could register is in no record, and would pass for the newer directory.
+    const auto known = state.stores().find(id);
+    if (program.is_founder && known != state.stores().end() && known->second.life != store.life) {
+      ORRERY_PROBE(runtime_.probes, "pd.founder_superseded");
+      return Status(StatusCode::kConflict,
+                    "store " + ToString(id) + " has started with a newer data directory since it founded the cluster");
+    }
     ORRERY_ASSIGN_OR_RETURN(PdCommand command, DecideRegister(state, store, Alive()));
     to_prepare = program.prepared_version < state.version() ? state.version() : 0;
     if (to_prepare != 0) command.records.clear();

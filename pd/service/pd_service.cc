@@ -57,7 +57,8 @@ Result<clusterpb::RegisterStoreResponse> ServeRegisterStore(PdLeader& leader,
   ORRERY_ASSIGN_OR_RETURN(const Registration store, DecodePd<Registration>(request.registration()));
   const PdLeader::StoreProgram program{.version_max = request.version_max(),
                                        .prepared_version = request.prepared_version(),
-                                       .replicas = request.replicas()};
+                                       .replicas = request.replicas(),
+                                       .is_founder = request.founder()};
   ORRERY_ASSIGN_OR_RETURN(const uint32_t to_prepare, leader.Register(store, program));
   clusterpb::RegisterStoreResponse response;
   response.set_prepare_version(to_prepare);

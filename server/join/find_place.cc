@@ -19,7 +19,6 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
 #include "runtime/offload.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/rpc/rpc_server.h"
 #include "runtime/runtime.h"
 #include "server/join/founding_mark.h"
@@ -228,7 +227,6 @@ class PlaceSearch {
     const bool asks_again = place.IsProvisional() && !options_.insisted.valid();
     if (options_.refusal.ok() && !asks_again) {
       ORRERY_RETURN_IF_ERROR(LearnOfMoves(place));
-      ORRERY_RETURN_IF_ERROR(CheckFounderIsCurrent(place));
       return place;
     }
     return Await([&]() -> Result<Place> {
@@ -268,51 +266,14 @@ class PlaceSearch {
                     place.store.value(), place.cluster.value(), foreign.value())};
   }
 
-  struct Holdings {
-    Incarnation incarnation;
-    std::vector<RegionId> groups;
-  };
-
-  Result<Holdings> ReadHoldings(const Place& place) {
+  Result<bool> HoldsReplicas(const Place& place) {
     StoreDirectory directory(runtime_);
     ORRERY_RETURN_IF_ERROR(directory.Open({.cluster = ToString(place.cluster),
                                            .store = place.store,
                                            .engine = options_.store.engine,
                                            .committer = options_.store.committer,
                                            .log = options_.store.log}));
-    return Holdings{.incarnation = directory.ident().incarnation, .groups = directory.logs().Groups()};
-  }
-
-  bool IsAnyOtherInitialised(const ClusterLine& line, const Place& place) {
-    std::vector<RpcCall> calls;
-    for (const StoreAddress& each : place.known.stores) {
-      if (each.store == place.store) continue;
-      calls.push_back(line.rpc.CallAsync(Endpoint{NodeIdOf(each.store)}, KvMethod::kIdentify, Bytes(),
-                                         In(kRestartGreetingPatience)));
-    }
-    return std::ranges::any_of(calls, [](RpcCall& call) {
-      const RpcReply reply = call.Get();
-      return reply.ok() && Decode<IdentifyResponse>(reply.payload).value_or(IdentifyResponse()).initialised;
-    });
-  }
-
-  /// A founder may have been replaced before it could register. The placement driver has then never heard of its
-  /// directory, and would take it for the newer one. If the placement driver does not answer, it may need this founder.
-  Status CheckFounderIsCurrent(const Place& place) {
-    // A founder's file CLUSTER names no members until the placement driver has answered its first heartbeat.
-    if (!place.known.drivers.empty() || place.known.stores.empty()) return Status::Ok();
-    ORRERY_ASSIGN_OR_RETURN(const ClusterLine line, dialer_.LineTo(place.cluster));
-    IdChoice choice(line, place.cluster, place.known.stores, options_.address);
-    if (!IsAnyOtherInitialised(line, place) || !choice.Look().ok()) return Status::Ok();
-    // A directory that cannot be opened is left to the store, which may repair it.
-    const Holdings holdings = ReadHoldings(place).value_or(Holdings());
-    if (std::ranges::count(holdings.groups, kPdRegion) == 0) return Status::Ok();
-    if (!choice.IsSupersededMember({place.store, holdings.incarnation})) return Status::Ok();
-    ORRERY_PROBE(runtime_.probes, "server.join.founder_superseded");
-    return {StatusCode::kConflict,
-            fmt::format("store {} has started with a newer data directory since; this one holds replicas, so it is "
-                        "kept: mount the directory that was last used at {}, or an empty one",
-                        place.store.value(), options_.address)};
+    return !directory.logs().Groups().empty();
   }
 
   /// Ok if the directory, which the cluster has refused, may be set aside.
@@ -330,8 +291,8 @@ class PlaceSearch {
     const bool is_superseded = options_.refusal.code() == StatusCode::kConflict && !place.IsProvisional();
     // Any other refusal would meet a new directory too.
     if (!has_lost_address && !is_superseded) return options_.refusal;
-    ORRERY_ASSIGN_OR_RETURN(const Holdings holdings, ReadHoldings(place));
-    if (holdings.groups.empty()) return Status::Ok();
+    ORRERY_ASSIGN_OR_RETURN(const bool holds_replicas, HoldsReplicas(place));
+    if (!holds_replicas) return Status::Ok();
     ORRERY_PROBE(runtime_.probes, "server.join.refused_directory_kept");
     return {options_.refusal.code(),
             fmt::format("{}; it holds replicas, so it is kept: mount the directory that was last used at {}, or an "

@@ -89,11 +89,6 @@ bool IdChoice::IsRunning(StoreId store) {
          line_.rpc.Call(Endpoint{NodeIdOf(store)}, KvMethod::kIdentify, Bytes(), Soon()).ok();
 }
 
-bool IdChoice::IsSupersededMember(const StoreLife& life) const {
-  const auto is_own = [&](const Member& member) { return StoreLife{member.store, member.incarnation} == life; };
-  return std::ranges::count(members_, life.store, &Member::store) > 0 && std::ranges::none_of(members_, is_own);
-}
-
 StoreId IdChoice::OwnerOfAddress() const {
   for (const StoreOverview& store : overview_.stores) {
     if (store.address == address_ && store.condition() != StoreCondition::kTombstone) return store.store;

@@ -25,8 +25,6 @@ class IdChoice {
   const StoreOverview* Find(StoreId store) const;
   /// Whether it has registered, and answers or has reported in the last seconds.
   bool IsRunning(StoreId store);
-  /// Whether another directory of that store is a member of the placement driver, and this one is not.
-  bool IsSupersededMember(const StoreLife& life) const;
   /// The store that has this process's address and was not removed; invalid if there is none.
   StoreId OwnerOfAddress() const;
   /// Ok if the cluster keeps every majority without the directory that `store` has had so far.

@@ -135,8 +135,10 @@ bool StoreAgent::Register() {
                           .doors = parts_.config.doors,
                           .labels = parts_.config.placement.labels};
   const uint32_t replicas = ShareOf(parts_.store).replicas;
-  const Status registered =
-      reporter_.Register(self, replicas, Deadline::After(parts_.runtime.clock.Now(), kPatience.Get()));
+  // Only adoption writes a file CLUSTER that names no members of the placement driver.
+  const bool is_founder = parts_.known.drivers.empty() && !parts_.known.stores.empty();
+  const Status registered = reporter_.Register(self, {.replicas = replicas, .is_founder = is_founder},
+                                               Deadline::After(parts_.runtime.clock.Now(), kPatience.Get()));
   const bool is_news = registered.ToString() != registration_.ToString();
   registration_ = registered;
   if (registered.ok()) {

@@ -10,11 +10,12 @@ constexpr uint32_t kRegionBatchesVersion = 4;
 
 }  // namespace
 
-Status StoreReporter::RegisterWithVersion(const Registration& store, uint32_t replicas, Deadline deadline) {
+Status StoreReporter::RegisterWithVersion(const Registration& store, const Directory& directory, Deadline deadline) {
   clusterpb::RegisterStoreRequest request;
   request.set_registration(EncodePd(store));
   request.set_version_max(config_.version_max);
-  request.set_replicas(replicas);
+  request.set_replicas(directory.replicas);
+  request.set_founder(directory.is_founder);
   while (true) {
     request.set_prepared_version(gate_.prepared_version());
     ORRERY_ASSIGN_OR_RETURN(const Bytes answer,
@@ -25,15 +26,15 @@ Status StoreReporter::RegisterWithVersion(const Registration& store, uint32_t re
   }
 }
 
-Status StoreReporter::Register(const Registration& store, uint32_t replicas, Deadline deadline) {
+Status StoreReporter::Register(const Registration& store, const Directory& directory, Deadline deadline) {
   if (config_.version_max == kFirstClusterVersion) return pd_.Register(store, deadline);
-  Status status = RegisterWithVersion(store, replicas, deadline);
+  Status status = RegisterWithVersion(store, directory, deadline);
   if (status.code() != StatusCode::kVersionMismatch) return status;
   status = pd_.Register(store, deadline);
   if (status.code() != StatusCode::kConflict) return status;
   // The old process that answered first may not have been the leader, and a finalized cluster refuses the old form.
   const StoreId refuser = pd_.believed_leader();
-  const Status again = RegisterWithVersion(store, replicas, deadline);
+  const Status again = RegisterWithVersion(store, directory, deadline);
   return again.code() == StatusCode::kVersionMismatch && pd_.believed_leader() == refuser ? status : again;
 }
 

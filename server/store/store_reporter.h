@@ -24,8 +24,13 @@ class StoreReporter {
   /// The references outlive it.
   StoreReporter(PdClient& pd, VersionGate& gate, const StoreConfig& config) : pd_(pd), gate_(gate), config_(config) {}
 
-  /// `replicas`: of data regions. Prepares the cluster's version first if that is required.
-  Status Register(const Registration& store, uint32_t replicas, Deadline deadline);
+  /// What the placement driver must know of a data directory to accept it.
+  struct Directory {
+    uint32_t replicas = 0;    ///< Of data regions.
+    bool is_founder = false;  ///< `ctl init` has adopted it, so its store has had no earlier one.
+  };
+  /// Prepares the cluster's version first if that is required.
+  Status Register(const Registration& store, const Directory& directory, Deadline deadline);
   Result<StoreOrders> Report(const StoreReport& report, Deadline deadline);
   /// After an error any of them may have been heard. Requires: at most kRegionReportsMax.
   Result<RegionOrders> Report(std::span<const RegionReport> reports, Deadline deadline);
@@ -39,7 +44,7 @@ class StoreReporter {
   Result<StoreOrders> ReportStore(const StoreReport& report, Deadline deadline);
   Result<RegionOrders> ReportTogether(std::span<const RegionReport> reports, Deadline deadline);
   Result<RegionOrders> ReportSingly(std::span<const RegionReport> reports, Deadline deadline);
-  Status RegisterWithVersion(const Registration& store, uint32_t replicas, Deadline deadline);
+  Status RegisterWithVersion(const Registration& store, const Directory& directory, Deadline deadline);
 
   PdClient& pd_;
   VersionGate& gate_;
