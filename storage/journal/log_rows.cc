@@ -61,6 +61,11 @@ std::optional<HeldRows::Row> HeldRows::From(const LogRow& row) const {
 
 void HeldRows::Put(const LogRow& row, const Extent& extent) {
   Log& log = logs_[row.region];
+  if (row.is_entry() && (log.entries.empty() || row.index > log.entries.back().index)) {
+    log.entries.push_back({row.index, extent});
+    ++size_;
+    return;
+  }
   std::optional<Extent>* kept = &log.hard_state;
   if (row.is_entry()) {
     const size_t place = log.PlaceOf(row.index);

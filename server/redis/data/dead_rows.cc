@@ -108,7 +108,11 @@ void RedisWriteWatch::OnPut(RedisRowJudge& judge, ByteView row, ByteView value) 
   const RedisRowJudge::Verdict verdict = judge.Judge(row, value, unknown).value();
   const bool is_listed = verdict.is_new && OnReplaced(row);
   if (verdict.role == Role::kMember && verdict.is_of_collection) return;
-  if (!is_listed) OnRead(row, verdict);
+  if (!verdict.is_new) {
+    OnRead(row, verdict);
+  } else if (!is_listed && verdict.is_of_collection) {
+    collections_.NoteAt(SpanOfKey(row), DueRanges::kNever);
+  }
   // A foreign row is visited once, to be counted.
   if (verdict.role != Role::kRecord) return due_.Note(SpanOf(row, verdict.end), 0);
   if (verdict.dead_at_ms != DueRanges::kNever) due_.SetTimer(key_of_(row), {verdict.dead_at_ms, verdict.changed_ms});
