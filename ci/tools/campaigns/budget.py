@@ -40,7 +40,6 @@ class Shard(NamedTuple):
 JOBS = (
     Job("processes", "tests,clients,upgrade,soak", 235),
     Job("analyzer", "analyzer", 325),
-    Job("scale", "scale", 235),
     Job("sanitizers", "sanitizers", 180),
     Job("mutants", "regressions,mutants,shrinking", 180),
     Job("kubernetes", "kubernetes", 70),
@@ -49,6 +48,7 @@ JOBS = (
     Job("mutation", "mutation", 85),
     Job("fuzzing", "fuzzing", 85),
     Job("coverage", "coverage", 70),
+    Job("scale", "scale", 65),
     Job("soak", "soak", 60, debian=13),
 )
 

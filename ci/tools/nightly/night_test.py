@@ -251,7 +251,7 @@ class ProjectStages(Nights):
             self.assertEqual(night.count(PASSED), len(night.outcomes), only)
             given += self.given.items()
         self.assertCountEqual(["campaign", *(name for name, _ in given)], [stage.name for stage in self.project(0)])
-        for name in ("sanitizers", "benchmarks", "checkers", "mutation", "scale"):
+        for name in ("sanitizers", "benchmarks", "checkers", "mutation"):
             self.assertGreaterEqual(dict(given)[name], getattr(stages, f"FULL_{name.upper()}"), name)
 
 

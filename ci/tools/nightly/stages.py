@@ -29,7 +29,6 @@ FULL_SANITIZERS = 900
 FULL_BENCHMARKS = 900
 FULL_CHECKERS = 600
 FULL_MUTATION = 900
-FULL_SCALE = 3600
 
 
 def part_words(done: list[str], everything: Collection[str], kind: str) -> str:
@@ -201,11 +200,9 @@ def models(seconds: float, day: int) -> str:
     return part_words(done, names, "models")
 
 
-def scale(seconds: float, seed: int) -> str:
+def scale(seed: int) -> str:
     """A large simulated cluster loses a store, a zone and the leader of its placement driver."""
-    stores, regions = (50, 10000) if seconds >= FULL_SCALE else (15, 300)
-    return ("" if seconds >= FULL_SCALE else "short form, ") + run_logged(
-        [program("orrery_large_cluster"), stores, regions, seed], "scale.log")
+    return run_logged([program("orrery_large_cluster"), 50, 10000, seed], "scale.log")
 
 
 def coverage(seconds: float, seed: int) -> str:
@@ -298,7 +295,7 @@ def stages(commit: str, day: int, seed: int, seeds: int) -> list[Stage]:
         Stage("upgrade", 60, 1, lambda turn: rolling_upgrade(turn.seconds), lambda _: upgrade.build_releases()),
         Stage("kubernetes", 600, 0, lambda _: run_logged(["./ci/kubernetes"], "kubernetes.log")),
         Stage("benchmarks", 60, 10, lambda turn: benchmarks(turn.seconds, day), build_benchmarks),
-        Stage("scale", 90, 10, lambda turn: scale(turn.seconds, seed), lambda _: build("release", "orrery_large_cluster")),
+        Stage("scale", 300, 0, lambda _: scale(seed), lambda _: build("release", "orrery_large_cluster")),
         Stage("fuzzing", 50, 10, lambda turn: fuzzing(turn.seconds), lambda _: fuzz.build_targets("")),
         Stage("sanitizers", 90, 15, lambda turn: sanitizers(turn, day, seed), build_sanitizers),
         Stage("coverage", 300, 5, lambda turn: coverage(turn.seconds, seed), lambda _: build("coverage", "orrery-sim")),
