@@ -127,7 +127,9 @@ def program_for(recorded: Recorded, debug: bool) -> tuple[pathlib.Path, pathlib.
         say("the recorded build had uncommitted changes, which git cannot give back, so the run may differ")
     tree = check_out(recorded.commit)
     say(f"building commit {recorded.commit[:12]} in {tree.relative_to(ROOT)}; the first time takes a while")
-    return build("dev" if debug else "release", PROGRAM, source=tree) / PROGRAM, tree if debug else pathlib.Path.cwd()
+    # Nobody edits this tree, so batches of sources only make its build quicker.
+    folder = build("dev" if debug else "release", PROGRAM, source=tree, options=["-DORRERY_UNITY=ON"])
+    return folder / PROGRAM, tree if debug else pathlib.Path.cwd()
 
 
 def main() -> None:
