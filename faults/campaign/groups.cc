@@ -24,12 +24,13 @@ void SplitByHint(FailureGroup& group, const std::vector<SeedResult>& results,
       continue;
     }
     FailureKind& kind = by_hint[found->second->hint];
-    if (kind.seeds.empty()) {
+    const bool is_shortest = kind.seeds.empty() || found->second->story.size() < kind.story.size();
+    if (is_shortest) {
       kind.kinds = Join(found->second->kinds);
       kind.story = found->second->story;
       kind.capsule = found->second->capsule;
     }
-    kind.seeds.push_back(index);
+    kind.seeds.insert(is_shortest ? kind.seeds.begin() : kind.seeds.end(), index);
   }
   for (auto& [name, kind] : by_hint) group.kinds.push_back(std::move(kind));
   if (!rest.seeds.empty()) group.kinds.push_back(std::move(rest));

@@ -19,12 +19,12 @@ struct MinimalRun {
   std::string capsule;             ///< Path of the capsule, or empty.
 };
 
-/// Failures with one symptom whose minimal runs have one CauseHint().
+/// Failures with one symptom whose minimal runs have one CauseHint(). The run with the shortest story stands for them.
 struct FailureKind {
-  std::string kinds;  ///< "kill, power_loss, put", of the cheapest; empty: those not shrunk.
+  std::string kinds;  ///< "kill, power_loss, put"; empty: those not shrunk.
   std::string story;
   std::string capsule;
-  std::vector<size_t> seeds;  ///< Indices of results, the cheapest first.
+  std::vector<size_t> seeds;  ///< Indices of results: first the one that stands for all, or else the cheapest.
   std::string page;           ///< The file of `orrery-sim view` beside the report, or empty.
   std::string recording;      ///< Of a user's program: the paths of its recording and its output, or empty.
   std::string output;

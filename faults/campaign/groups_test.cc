@@ -54,6 +54,16 @@ TEST_CASE("Groups: one symptom with two causes is split by what shrinking left")
   CHECK(groups[0].kinds[2].seeds == std::vector<size_t>{2, 4});
 }
 
+TEST_CASE("Groups: the shortest shrunk run stands for its kind, even if its seed was not the cheapest") {
+  const auto groups = GroupFailures({Failed(1, 10, "x", 1), Failed(2, 10, "x", 2)},
+                                    {{.scenario = "s", .seed = 1, .story = "put, put, kill", .capsule = "long"},
+                                     {.scenario = "s", .seed = 2, .story = "put, kill", .capsule = "short"}});
+  REQUIRE(groups.size() == 1);
+  REQUIRE(groups[0].kinds.size() == 1);
+  CHECK(groups[0].kinds[0].capsule == "short");
+  CHECK(groups[0].kinds[0].seeds == std::vector<size_t>{1, 0});
+}
+
 TEST_CASE("Groups: the order in which seeds finished does not matter") {
   std::vector<SeedResult> results = {Failed(1, 10, "a", 1), Failed(2, 10, "b", 1), Failed(3, 10, "a", 1),
                                      Failed(4, 11, "c", 1)};
