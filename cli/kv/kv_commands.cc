@@ -117,8 +117,8 @@ Status Swap(Session& session, const KvArguments& arguments) {
       session.kv.CompareAndSwap(arguments.key, expected, desired, session.deadline(), arguments.ttl_s));
   if (arguments.session.json) Print("{}\n", SwapJson(outcome).dump());
   if (outcome.swapped) return Status::Ok();
-  return Status(StatusCode::kNotFound,
-                "not swapped: the key is " + (outcome.current ? Printable(*outcome.current) : "absent"));
+  return Status(StatusCode::kNotFound, outcome.current ? "not swapped: the value is " + Printable(*outcome.current)
+                                                       : "not swapped: the key is absent");
 }
 
 ScanRequest RangeOf(const KvArguments& arguments) {

@@ -212,6 +212,7 @@ Status RunShell(Session& session) {
     return Status(StatusCode::kInvalidArgument, "the input ended inside a transaction: end it with commit or rollback");
   }
   if (!read.ok() || failures.count == 0) return read;
+  if (failures.count == 1) return failures.first.Wrap("a command failed");
   return failures.first.Wrap(std::to_string(failures.count) + " commands failed, the first");
 }
 

@@ -348,7 +348,7 @@ os.execv({lab.program!r}, [{lab.program!r}, *sys.argv[1:]])
     check("one try misses a rare difference", done.returncode == 0, done.stdout + done.stderr)
     done = subprocess.run([*command, "--tries", "50"], capture_output=True, text=True, timeout=240)
     check("more tries find it and its event, and stop there",
-          done.returncode == 13 and "1 seeds of tiny run twice: 1 differences" in done.stdout and "repeated run" not in done.stdout
+          done.returncode == 13 and "1 seed of tiny run twice: 1 difference," in done.stdout and "repeated run" not in done.stdout
           and other.with_suffix(".count").stat().st_size == 6, done.stdout + done.stderr)
     repro = shlex.split(re.search(r"^repro: orrery-sim (.*)$", done.stdout, re.MULTILINE)[1])
     done = subprocess.run([lab.program, *repro], capture_output=True, text=True, timeout=240)

@@ -78,6 +78,7 @@ void AddExplain(CLI::App& app, const std::string& scenario_folder, std::function
   ExplainOptions& options = arguments->options;
   CLI::App* command =
       app.add_subcommand("explain", "Show when a run first went wrong, and what led there: docs/simulate/explain.md");
+  command->footer("Exit codes: 0 the run was explained, also if it fails; 1 usage, or the run cannot be repeated.");
   AddRunSource(*command, scenario_folder, arguments->source);
   command->add_option("--key", arguments->keys, "Show the history of this key instead; may be repeated")
       ->allow_extra_args(false);

@@ -11,6 +11,7 @@
 
 #include "faults/process/child_process.h"
 #include "faults/process/worker_pool.h"
+#include "faults/run/count_text.h"
 #include "runtime/base/quote.h"
 #include "sim/event_log.h"
 
@@ -71,8 +72,8 @@ class DeterminismCheck {
       }
       under_way.pop_front();
     }
-    fmt::print("{} seeds of {} run twice: {} differences, {} that violated an invariant\n", compared_,
-               options_.scenario, differences_, broken_laws_);
+    fmt::print("{} of {} run twice: {}, {} that violated an invariant\n", CountText(compared_, "seed"),
+               options_.scenario, CountText(differences_, "difference"), broken_laws_);
     return differences_ == 0 ? ExitCode::kOk : ExitCode::kNondeterminism;
   }
 

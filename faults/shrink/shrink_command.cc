@@ -42,6 +42,8 @@ void AddShrink(CLI::App& app, const std::string& scenario_folder, std::function<
   const auto options = std::make_shared<ShrinkOptions>();
   options->scenario_folder = scenario_folder;
   CLI::App* shrink = app.add_subcommand("shrink", "Minimize a failing run and describe what happens in it");
+  shrink->footer(
+      "Exit codes: 0 the run was shrunk; 1 usage; 14 the simulator itself failed; 15 interrupted; 16 not reproduced.");
   shrink->add_option("capsule", options->capsule, "A capsule that fails");
   shrink->add_option("--scenario", options->scenario, "Instead of a capsule: record this scenario");
   shrink->add_option("--seed", options->seed)->check(CLI::NonNegativeNumber)->capture_default_str();

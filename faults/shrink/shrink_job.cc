@@ -98,6 +98,8 @@ ExitCode ShrinkJob::Run() {
   }
   if (status.ok()) return ExitCode::kOk;
   fmt::print(stderr, "orrery-sim: shrink: {}\n", status.message());
+  std::error_code is_not_empty;
+  fs::remove(folder_, is_not_empty);
   return CodeOf(status);
 }
 
