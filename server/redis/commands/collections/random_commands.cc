@@ -54,6 +54,7 @@ Status Choose(RedisCall& call) {
   return Status::Ok();
 }
 
+/// The table of all commands gives each its group by its position.
 constexpr RedisCommand kCommands[] = {
     {"hrandfield", -2, kRedisReads, Choose, 1, 1, 1},
     {"srandmember", -2, kRedisReads, Choose, 1, 1, 1},
