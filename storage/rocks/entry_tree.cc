@@ -62,6 +62,7 @@ struct EntryTree::Node {
     for (size_t i = 0; i < kNodeEntries; i += kWordsPerCacheLine) {
       __builtin_prefetch(&heads[i]);
       __builtin_prefetch(&entries[i]);
+      if (i < children.size()) __builtin_prefetch(&children[i]);
     }
     const auto [first, last] = std::equal_range(heads.begin(), heads.begin() + count, HeadOf(key, prefix_bytes));
     const auto is_before = [&](const char* entry) {
