@@ -420,20 +420,21 @@ void StoreAgent::ChangeMembers(Peer& peer, const Step& step) {
 }
 
 Status StoreAgent::SplitForAnswer(const Region& region, Deadline deadline) {
-  deadline = deadline.Earlier(Deadline::After(parts_.runtime.clock.Now(), kSplitPatience));
+  const Instant began = parts_.runtime.clock.Now();
+  deadline = deadline.Earlier(Deadline::After(began, kSplitPatience));
   for (;; parts_.runtime.scheduler.SleepFor(kBusyBeat)) {
     const Peer* const peer = parts_.store.Find(region.id);
     if (peer == nullptr || peer->region().epoch.version != region.epoch.version) {
       return Status(StatusCode::kEpochNotMatch, ToString(region) + " was too large for one response, and has changed");
     }
-    const bool leads = peer->is_leader();
-    const Oversize size{.estimate = ReportOf(*peer).size_bytes, .limit = kAnsweredRegionBytes};
-    if (!IsLarge(region.id, size)) return Status::Ok();
-    if (!leads) return Status(StatusCode::kNotLeader, "only the leader can split " + ToString(region));
+    // Only weighing can tell, because the engine's estimate is that of compressed files.
+    const auto weighed = left_whole_.find({region.id, kAnsweredRegionBytes});
+    if (weighed != left_whole_.end() && weighed->second.at >= began) return Status::Ok();
+    if (!peer->is_leader()) return Status(StatusCode::kNotLeader, "only the leader can split " + ToString(region));
     if (deadline.PassedAt(parts_.runtime.clock.Now())) {
       return Status(StatusCode::kTimeout, ToString(region) + " is too large for one response, and is not split yet");
     }
-    Split(region.id, {}, size);
+    Split(region.id, {}, {.limit = kAnsweredRegionBytes});
   }
 }
 
@@ -442,7 +443,7 @@ bool StoreAgent::IsLarge(RegionId region, const Oversize& size) {
   const std::pair key(region, size.limit);
   if (size.estimate < size.limit) left_whole_.erase(key);
   const auto weighed = left_whole_.find(key);
-  return size.estimate >= (weighed == left_whole_.end() ? size.limit : weighed->second + size.limit / 4);
+  return size.estimate >= (weighed == left_whole_.end() ? size.limit : weighed->second.estimate + size.limit / 4);
 }
 
 /// At `keys`, or in halves if it really reaches the limit of `size`. One split of a region at a time.
@@ -476,7 +477,7 @@ std::vector<Bytes> StoreAgent::Halve(RegionId region, const Oversize& size) {
   const bool is_smaller = weight->bytes < size.limit;
   if (is_smaller) ORRERY_PROBE(parts_.runtime.probes, "server.agent.smaller_than_estimated");
   if (is_smaller || !weight->middle) {
-    left_whole_[{region, size.limit}] = size.estimate;
+    left_whole_[{region, size.limit}] = {.estimate = size.estimate, .at = parts_.runtime.clock.Now()};
     return {};
   }
   left_whole_.erase({region, size.limit});

@@ -73,6 +73,10 @@ class StoreAgent {
     uint64_t estimate = 0;  ///< The engine's.
     uint64_t limit = 0;
   };
+  struct Weighing {
+    uint64_t estimate = 0;
+    Instant at;  ///< Its end.
+  };
 
   void Run();
   bool Register();
@@ -100,8 +104,8 @@ class StoreAgent {
   OrphanRemover orphans_;
   std::map<RegionId, LastReport> reported_;
   std::set<RegionId> at_work_;  ///< What the jobs are about: one for a region at a time.
-  /// By region and limit: the estimate at which the region proved to be below that limit, or to hold a single key.
-  std::map<std::pair<RegionId, uint64_t>, uint64_t> left_whole_;
+  /// By region and limit: when the region last proved to be below that limit, or to hold a single key.
+  std::map<std::pair<RegionId, uint64_t>, Weighing> left_whole_;
   TaskGroup jobs_;     ///< Splits, and what else takes longer than a beat.
   bool busy_ = false;  ///< A region was told to do something since the last beat.
   Status registration_{StatusCode::kUnavailable, "no response yet"};

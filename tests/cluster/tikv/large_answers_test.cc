@@ -17,8 +17,12 @@ Bytes KeyOf(int number) {
   return "k" + std::to_string(100 + number);
 }
 
-void WithOneReplica(const std::function<void(RoutingClient&)>& story) {
-  Cluster cluster({.placement = true, .replicas = 1, .tikv_doors = true});
+void WithOneReplica(const std::function<void(RoutingClient&)>& story, bool compresses = false) {
+  const auto tune = [compresses](StoreOptions& options) {
+    options.engine.compress = compresses;
+    if (compresses) options.engine.write_buffer_bytes = 2 * kValueBytes;
+  };
+  Cluster cluster({.placement = true, .replicas = 1, .tikv_doors = true, .tune = tune});
   CHECK(cluster.Run([&](KvClient& kv, AdminClient& admin) {
     REQUIRE(cluster.Initialise(admin).ok());
     REQUIRE(kv.Put("first", "1", Deadline::After(cluster.Now(), seconds(30))).ok());
@@ -74,6 +78,17 @@ TEST_CASE("Large answers: so does a transactional scan") {
     };
     CHECK(ScanByRegions<kvrpcpb::ScanResponse>(client, KeyMode::kTransactional, "KvScan", scan, pairs_of).size() == 2);
   });
+}
+
+TEST_CASE("Large answers: a region is split also if compression makes it look small") {
+  const auto story = [](RoutingClient& client) {
+    for (int i = 0; i < kValues; ++i) PutRaw(client, KeyOf(i));
+    const auto pairs_of = [](const kvrpcpb::RawScanResponse& response) { return response.kvs_size(); };
+    const std::vector<int> responses =
+        ScanByRegions<kvrpcpb::RawScanResponse>(client, KeyMode::kRaw, "RawScan", kvrpcpb::RawScanRequest(), pairs_of);
+    CHECK(responses.size() == 2);
+  };
+  WithOneReplica(story, true);
 }
 
 TEST_CASE("Large answers: asking for one key many times is refused, and splits nothing") {
