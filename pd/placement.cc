@@ -193,6 +193,11 @@ Operator Replace(const Outlook& outlook, const RegionReport& report, const Regio
     steps.push_back(Promote(place, leaving.life));
   }
   steps.push_back(Remove(leaving.life));
+  // The successor would hand over by itself, but only after seconds.
+  const auto rank_of = [&outlook](StoreLife life) { return outlook.Find(life.store)->leader_rank; };
+  if (successor != nullptr && rank_of(place) < rank_of(successor->life)) {
+    steps.push_back(TransferLeader(place, successor->life));
+  }
   return ToOperator(report, purpose, "moves from " + Name(leaving.life.store) + " to " + Name(place.store) + ": " + why,
                     std::move(steps));
 }

@@ -163,6 +163,15 @@ TEST_CASE("Planner: a draining store hands over what it leads, then gives its re
   CHECK(Says(cluster, 2, "store 4 is draining"));
 }
 
+TEST_CASE("Planner: a leader that moves within the preferred zone leads there again at once") {
+  ViewBuilder cluster;
+  cluster.Store(1).Store(2).Store(3).Store(4).Region(2, {1, 2, 3});
+  cluster.Store(1, "", StoreState::kDraining);
+  for (const uint64_t store : {2, 3}) REQUIRE(cluster.view.HearStore({.life = On(store), .leader_rank = 1}).ok());
+  CHECK(Steps(cluster, 2) == StepList{AddLearner(On(4)), TransferLeader(On(2), On(1)), Promote(On(4), On(1)),
+                                      Remove(On(1)), TransferLeader(On(4), On(2))});
+}
+
 TEST_CASE("Planner: the only replica moves without its leadership getting lost") {
   ViewBuilder cluster(1);
   cluster.Store(1).Store(2).Region(2, {1});
