@@ -127,6 +127,17 @@ void JoiningDrill::StartInit(size_t slot, Random& random) {
   });
 }
 
+/// As an operator who tries to repair a store that waits. Only that store can know of the cluster, so it must reach it.
+void JoiningDrill::InitAlone(size_t machine) {
+  ORRERY_PROBE(world_.probes(), "faults.joining.init_alone");
+  machines_.Start(0, [machine](Runtime& runtime, joining::Dialer& dialer) {
+    return joining::FoundCluster(runtime, dialer, {Machines::AddressOf(machine)}, true, CommandDeadline(runtime))
+        .status();
+  });
+  machines_.Run(seconds(2), [this] { return machines_.ResultOf(0).has_value(); });
+  machines_.Interrupt(0);
+}
+
 bool JoiningDrill::StartClients() {
   const auto host = [this](Runtime& runtime) {
     auto made = std::make_unique<ClientHost>(runtime, std::vector{StoreId(1), StoreId(2), StoreId(3)}, seconds(1));
@@ -196,6 +207,7 @@ bool JoiningDrill::HideDisks(Random random) {
     if (random.Chance(0.3)) machines_.LosePowerAtMutation(machine, 1 + random.Below(12));
     if (random.Chance(0.3)) machines_.Run(milliseconds(random.Between(0, 3000)));
   }
+  if (victims.size() == 1 && random.Chance(0.5)) InitAlone(victims.front());
   if (random.Chance(0.7)) StartInit(0, random);
   if (random.Chance(0.3)) Partition(random);
   machines_.Run(milliseconds(random.Between(2000, 10'000)));

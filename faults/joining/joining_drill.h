@@ -33,6 +33,7 @@ class JoiningDrill {
 
   void DisturbFounding(Random& random);
   void StartInit(size_t slot, Random& random);
+  void InitAlone(size_t machine);
   /// Only while another machine has a directory of the cluster.
   void Hide(size_t machine, Random& random);
   void Unhide(size_t machine);

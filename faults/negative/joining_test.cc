@@ -6,6 +6,7 @@
 #include "faults/scenario/knobs.h"
 #include "runtime/clock.h"
 #include "server/join/founding.h"
+#include "storage/store_ident.h"
 
 namespace orrery::faults {
 namespace {
@@ -21,10 +22,11 @@ struct JoinedScene {
     for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
   }
 
-  Status Init() {
-    machines.Start(0, [this](Runtime& runtime, joining::Dialer& dialer) {
+  Status Init(size_t endpoints = 3) {
+    machines.Start(0, [this, endpoints](Runtime& runtime, joining::Dialer& dialer) {
       const Deadline deadline = Deadline::After(runtime.clock.Now(), seconds(10));
-      ORRERY_ASSIGN_OR_RETURN(founded, joining::FoundCluster(runtime, dialer, Machines::Addresses(3), true, deadline));
+      ORRERY_ASSIGN_OR_RETURN(founded,
+                              joining::FoundCluster(runtime, dialer, Machines::Addresses(endpoints), true, deadline));
       return Status::Ok();
     });
     machines.Run(seconds(30), [this] { return machines.ResultOf(0).has_value(); });
@@ -61,8 +63,9 @@ TEST_CASE("Joining: a second cluster is founded only if no directory of the firs
   CHECK(scene.founded.existed);
   CHECK(scene.Outcome() == "ok");
   CHECK_FALSE(scene.machines.StoreOn(0).valid());
-  scene.Empty(2);
-  scene.machines.SwitchOn(2);
+  CHECK(scene.Init(2).code() == StatusCode::kConflict);  // Both have found the third.
+  for (const size_t machine : {0, 1, 2}) scene.Empty(machine);
+  for (const size_t machine : {0, 1, 2}) scene.machines.SwitchOn(machine);
   CHECK(scene.Outcome() == "ok");
   scene.Init().IgnoreError();
   CHECK(scene.Outcome() == "joining-second-cluster");
@@ -90,7 +93,8 @@ TEST_CASE("Joining: a store is stopped while another one is down") {
   CHECK(scene.Outcome() == "joining-lost-majority");
 }
 
-TEST_CASE("Joining: a founder that was replaced before it registered is refused, also if it starts before the others") {
+TEST_CASE(
+    "Joining: a founder that was replaced before it registered does not return, also if it starts before the others") {
   sim::World world({.choices = {.seed = 1}});
   Machines machines(world, {.placement = true, .options = DrawStoreOptions(Random(1), false)}, Random(1));
   const auto init = [](Runtime& runtime, joining::Dialer& dialer) {
@@ -107,17 +111,16 @@ TEST_CASE("Joining: a founder that was replaced before it registered is refused,
   REQUIRE(machines.Run(seconds(60), [&] { return machines.Unsettled().empty(); }));
 
   for (size_t i = 0; i < 3; ++i) machines.SwitchOff(i, sim::CrashKind::kProcessKill);
-  Machines::Disk successor = machines.ExchangeDisk(2, std::move(founder));
+  const Bytes identity = founder->Peek(kStoreIdentFile).value();
+  machines.ExchangeDisk(2, std::move(founder));
   machines.SwitchOn(2);
   machines.Run(seconds(10));
   for (const size_t machine : {0, 1}) machines.SwitchOn(machine);
-  machines.Run(seconds(30), [&] { return machines.IsRefused(2) || machines.IsRegistered(2); });
-  CHECK(machines.IsRefused(2));
-
+  CHECK(machines.Run(seconds(30), [&] { return machines.IsRefused(2) || machines.IsRegistered(2); }));
+  const bool is_refused = machines.IsRefused(2);
   machines.SwitchOff(2, sim::CrashKind::kProcessKill);
-  machines.ExchangeDisk(2, std::move(successor));
-  machines.SwitchOn(2);
-  CHECK(machines.Run(seconds(60), [&] { return machines.Unsettled().empty(); }));
+  // Once it has lost its replica, it may begin anew like any empty directory.
+  CHECK((is_refused || machines.DiskOf(2).Peek(kStoreIdentFile).value() != identity));
   for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
 }
 

@@ -97,7 +97,11 @@ class PlaceSearch {
     server.Register(ClusterMethod::kAdopt, MethodName(ClusterMethod::kAdopt),
                     [this](const RpcContext&, ByteView request) { return RpcReply(AnswerAdopt(request)); });
     const Task search = runtime_.domain.Spawn("search cluster", [this] {
-      const Result<Place> place = Await([this] { return AskForPlace(); });
+      const Result<Place> place = Await([this] {
+        Result<Place> answer = AskForPlace();
+        has_looked_ = true;
+        return answer;
+      });
       Settle(place, {});
     });
     settled_.Await([this] { return outcome_.has_value(); });
@@ -134,6 +138,15 @@ class PlaceSearch {
     if (request.step() != clusterpb::AdoptRequest::BEGIN || !place.cluster.valid() || request.cluster() > INT64_MAX ||
         !names_self || !std::ranges::all_of(place.known.stores, is_store)) {
       return {StatusCode::kInvalidArgument, "the request does not make this process a founder of a cluster"};
+    }
+    if (!has_looked_ && !seen_.valid())
+      return {StatusCode::kUnavailable, "it is still looking for a cluster at --join"};
+    if (seen_.valid() && seen_ != place.cluster) {
+      ORRERY_PROBE(runtime_.probes, "server.join.adoption_refused");
+      return {StatusCode::kConflict,
+              fmt::format("it has found cluster {} at its --join, so it founds no other: its log says why it has not "
+                          "joined; if that cluster is gone for good, restart this store",
+                          seen_.value())};
     }
     Settle(place, place.known.stores);
     ORRERY_RETURN_IF_ERROR(outcome_->status());
@@ -185,6 +198,7 @@ class PlaceSearch {
                     fmt::format("the data directory is empty, and no store answers at --join ({}): {}",
                                 DescribeAbsentees(options_.join, greetings).substr(2), remedy));
     }
+    seen_ = *cluster;
     const std::vector<StoreAddress> stores = StoresAmong(options_.join, greetings, *cluster);
     ORRERY_ASSIGN_OR_RETURN(const ClusterLine line, dialer_.LineTo(*cluster));
     IdChoice choice(line, *cluster, stores, options_.address);
@@ -321,6 +335,8 @@ class PlaceSearch {
   const uint64_t process_;
   const Incarnation incarnation_;  ///< If the directory gets an identity.
   std::string problem_ = "starting: looking for the cluster";
+  bool has_looked_ = false;
+  ClusterId seen_;  ///< The last one that has answered at --join.
   Mutex settling_;
   std::optional<Result<Place>> outcome_;  ///< For a blank directory.
   Condition settled_{"place settled"};

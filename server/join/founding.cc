@@ -282,7 +282,8 @@ class Founding {
           SendAdopt(line, state.greeting.node, request, Within(runtime_, kFoundingStepPatience, deadline_)).status();
       if (IsAccessDenied(adopted)) return adopted;
       if (!adopted.ok()) {
-        return {StatusCode::kUnavailable, fmt::format("{} was not adopted ({})", state.endpoint, adopted.message())};
+        return {adopted.code() == StatusCode::kConflict ? StatusCode::kConflict : StatusCode::kUnavailable,
+                fmt::format("{} was not adopted ({})", state.endpoint, adopted.message())};
       }
       has_adopted_ = true;
     }
