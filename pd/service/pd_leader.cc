@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
+#include <string_view>
 
 #include "raft/region/await_confirmation.h"
 #include "runtime/base/probe.h"
@@ -48,6 +50,20 @@ bool AwaitsRecord(const std::optional<Instruction>& instruction, const Region& r
   if (VotingStores(region).size() >= kVotersWithSpare) return false;
   const Region* recorded = state.regions().Find(region.id);
   return recorded == nullptr || recorded->MemberOn(instruction->step.store.store) == nullptr;
+}
+
+/// A removed store has none once another store uses it, so that nobody dials it there.
+std::vector<StoreAddress> AddressesOf(const PdState& state) {
+  std::set<std::string_view> in_use;
+  for (const auto& [id, store] : state.stores()) {
+    if (store.state != StoreState::kTombstone) in_use.insert(store.address);
+  }
+  std::vector<StoreAddress> stores;
+  for (const auto& [id, store] : state.stores()) {
+    const bool is_taken = store.state == StoreState::kTombstone && in_use.contains(store.address);
+    stores.push_back({.store = id, .address = is_taken ? std::string() : store.address});
+  }
+  return stores;
 }
 
 }  // namespace
@@ -278,12 +294,11 @@ Result<StoreOrders> PdLeader::Hear(const StoreReport& report) {
   // No later timestamp is smaller, whoever gives it out: so it needs no confirmation.
   const Result<TimestampBatch> now = timestamps_.Take(1, PresentMs());
   StoreOrders orders{.found = FoundedBy(state, report.life),
-                     .stores = {},
+                     .stores = AddressesOf(state),
                      .clock_ms = std::max(GivenMs(state), now.ok() ? PhysicalMs(now->last) : 0),
                      .term = leadership_->term(),
                      .wanted = {},
                      .drivers = {}};
-  for (const auto& [id, store] : state.stores()) orders.stores.push_back({.store = id, .address = store.address});
   for (const RegionMember& member : leadership_->region().members) {
     if (!member.learner) orders.drivers.push_back(member.life.store);
   }

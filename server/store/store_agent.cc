@@ -193,7 +193,11 @@ void StoreAgent::ReportStore() {
   }
   const Result<StoreOrders> orders =
       reporter_.Report(report, Deadline::After(parts_.runtime.clock.Now(), kPatience.Get()));
+  if (orders.code() == StatusCode::kWrongTarget) {
+    registration_ = {StatusCode::kConflict, "this store was removed, or another directory has taken its id: stop it"};
+  }
   if (!orders.ok()) return;  // The next beat says it again.
+  registration_ = Status::Ok();
   parts_.time.Note(MakeTimestamp(orders->clock_ms, 0), parts_.runtime.clock.Now());
   // The first regions may wait for other stores for long; when those come, this one must not be a whole beat late.
   const bool lacks_stores =
@@ -208,7 +212,11 @@ void StoreAgent::ReportStore() {
 /// Whoever must be found again after everybody was down stands on the disk. Suspends.
 void StoreAgent::Learn(const StoreOrders& orders) {
   for (const StoreAddress& store : orders.stores) {
-    if (!store.address.empty()) parts_.runtime.addresses.Set(NodeIdOf(store.store), store.address);
+    if (store.address.empty()) {
+      parts_.runtime.addresses.Remove(NodeIdOf(store.store));
+    } else {
+      parts_.runtime.addresses.Set(NodeIdOf(store.store), store.address);
+    }
   }
   parts_.pd.Learn(orders.drivers);
   KnownCluster known{.drivers = orders.drivers, .stores = orders.stores};

@@ -48,7 +48,7 @@ class StoreAgent {
   explicit StoreAgent(const Parts& parts);
 
   void Start();
-  /// Ok once the placement driver has accepted this store; until then, why not.
+  /// Ok while the placement driver accepts this store; otherwise, why not.
   const Status& registration() const { return registration_; }
   /// A read of `region` has met kAnswerBytesMax. TiKV's clients take a short answer for the end of a region, so a
   /// region that one answer cannot hold is halved. Ok: it is not that large, and the request is to blame. Otherwise the
