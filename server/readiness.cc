@@ -63,7 +63,7 @@ std::string Readiness::ProblemWithDriver(Deadline deadline) {
   if (!timestamp.ok()) {
     const bool is_new = !parts_.store.EverInitialised() && parts_.time.ms() == 0;
     return std::string("the placement driver has no reachable leader") +
-           (is_new ? "; a new cluster needs ctl init" : "");
+           (is_new ? "; a new cluster needs ctl init, and any other a majority of its members" : "");
   }
   if (parts_.agent != nullptr && !parts_.agent->registration().ok()) {
     return "not registered with the placement driver: " + std::string(parts_.agent->registration().message());

@@ -118,7 +118,12 @@ Result<ClusterConfig> FindCluster(const SessionOptions& options) {
   ClusterConfig cluster = UnknownCluster(options);
   const auto identify = [&](Runtime& runtime, joining::Dialer& dialer, const std::vector<std::string>& endpoints) {
     const Deadline deadline = Deadline::After(runtime.clock.Now(), options.timeout());
-    return IdentifyEndpoints(runtime, dialer, endpoints, deadline, cluster);
+    while (true) {
+      Status status = IdentifyEndpoints(runtime, dialer, endpoints, deadline, cluster);
+      if (status.code() != StatusCode::kUnavailable || !options.awaits_stores) return status;
+      runtime.scheduler.SleepFor(milliseconds(200));
+      if (deadline.PassedAt(runtime.clock.Now())) return status;
+    }
   };
   ORRERY_RETURN_IF_ERROR(DialEndpoints(options, identify));
   return cluster;

@@ -239,6 +239,7 @@ void AddHealthCommands(CLI::App& control, Action& action) {
     AddSessionOptions(*verb, arguments->session);
     verb->callback([arguments, &action, command] {
       action = [arguments, command] {
+        arguments->session.awaits_stores = arguments->wait;
         const int code = RunSession(arguments->session, [&](Session& session) { return command(session, *arguments); });
         return code == kExitOk ? arguments->exit_code : code;
       };

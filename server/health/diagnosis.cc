@@ -100,7 +100,8 @@ void CheckPresence(const StoreFindings& store, const ReplicaCensus& census, bool
   if (any_answers && store.overview.state.empty() && std::ranges::none_of(census.groups, needs_it)) return;
   problems.push_back({any_answers ? Severity::kWarning : Severity::kCritical, "store_down",
                       fmt::format("store {} does not answer: {}", id.value(), EscapeLine(store.reached.message())),
-                      "start it; if it is lost for good, replace it as docs/operate/recovery.md describes"});
+                      "start it, or if it runs, read its log; if it is lost for good, replace it as "
+                      "docs/operate/recovery.md describes"});
 }
 
 void CheckListedStores(const ClusterFindings& findings, Problems& problems) {
@@ -370,7 +371,8 @@ std::vector<Problem> Diagnose(const ClusterFindings& findings) {
   if (any_answers && std::ranges::all_of(findings.stores, is_new) && census.leaderless == 0 &&
       std::ranges::none_of(census.groups, holds_data)) {
     problems.push_back({Severity::kCritical, "no_regions", "no store that answers holds a region",
-                        "a new cluster needs `ctl init`, and as many stores as placement.replicas"});
+                        "a new cluster needs `ctl init`, and as many stores as placement.replicas; if this one has "
+                        "held data, bring back its other stores instead"});
   }
   CheckLinks(findings, problems);
   CheckClocks(findings, problems);

@@ -13,6 +13,7 @@ import socket
 import ssl
 import subprocess
 import tomllib
+from concurrent.futures import ThreadPoolExecutor
 
 import resp
 from cluster_case import BUILD, ORRERY, ClusterCase, main
@@ -258,8 +259,9 @@ class Directories(JoiningCase):
         self.assertRegex(page(self.hosts[1], "/config")[1], r"versions_kept_ms\D+1800000")
         self.assertRaises(ConnectionRefusedError, socket.create_connection, (self.hosts[1], 6379))
         self.ctl("store", "drain", "--store", first, "--wait")
-        self.halt(1)
         self.ctl("store", "remove", "--store", first)
+        self.await_reason(1, "this store was removed")
+        self.halt(1)
         self.refused(REFUSED, [f"store {first} was removed", "--rejoin"], *self.store_words(1))
         self.boot(1, ORRERY_REJOIN="true")
         self.await_caught_up(1)
@@ -268,8 +270,12 @@ class Directories(JoiningCase):
 
         self.halt(1)
         self.join = self.hosts[2]
-        self.boot(2)
-        self.ctl("init")
+        with ThreadPoolExecutor() as pool:
+            healthy = pool.submit(self.attempt, "ctl", "health", "--wait", "--timeout", PATIENCE_SECONDS, ORRERY_JOIN=self.join)
+            self.boot(2)
+            founded = self.attempt("ctl", "init", "--timeout", PATIENCE_SECONDS, ORRERY_JOIN=self.join)
+            self.assertIn("fewer than three endpoints", founded.errors)
+            self.assertEqual(healthy.result().exit_code, 0)
         self.refused(REFUSED, ["--join leads to cluster", "mount the right disk"], *self.store_words(1))
         self.refused(REFUSED, ["of one cluster only"], "ctl", "init", "--endpoints", f"{self.hosts[0]},{self.hosts[2]}")
 
