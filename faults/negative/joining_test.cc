@@ -111,7 +111,7 @@ TEST_CASE(
   REQUIRE(machines.Run(seconds(60), [&] { return machines.Unsettled().empty(); }));
 
   for (size_t i = 0; i < 3; ++i) machines.SwitchOff(i, sim::CrashKind::kProcessKill);
-  const Bytes identity = founder->Peek(kStoreIdentFile).value();
+  const Bytes identity(founder->Peek(kStoreIdentFile).value());
   machines.ExchangeDisk(2, std::move(founder));
   machines.SwitchOn(2);
   machines.Run(seconds(10));
