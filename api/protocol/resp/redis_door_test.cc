@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "api/protocol/resp/redis_visit.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
@@ -57,10 +58,10 @@ class Echo final : public RedisSession {
 
 class DoorWorld : public sim::RecorderWorld {
  public:
-  DoorWorld() : RecorderWorld(2) {
+  explicit DoorWorld(size_t connections_max = 2) : RecorderWorld(2) {
     world.RunInNode(kServer, [&](Runtime& runtime) {
       const RedisDoorOptions options{
-          .connections_max = 2,
+          .connections_max = connections_max,
           .connection = {.patience = seconds(5), .ahead_bytes_max = 1 << 20, .overflow_timeout = seconds(2)}};
       door = std::move(RedisDoor::Open(
                            runtime, "0.0.0.0:6379", [&] { return std::make_unique<Echo>(runtime, events); }, options)
@@ -165,6 +166,27 @@ TEST_CASE("RedisDoor: a command that finds no memory for its rest is refused lik
         "limits.memory_bytes is 256 MiB\r\n");
   // Also if the client is still sending when it is refused.
   CHECK(test.Ask("*1\r\n$3000000\r\n" + std::string(3'000'000, 'x') + "\r\n").starts_with("-OOM"));
+}
+
+TEST_CASE("RedisDoor: a client takes a connection that is refused for lack of memory as one without effect") {
+  DoorWorld test(100);
+  test.world.RuntimeOf(kServer).process.memory().set_limit(size_t{256} << 20);
+  test.world.SetResidentBytes(kServer, size_t{300} << 20);
+  Status refusal;
+  Task client;
+  test.world.RunInNode(kClient, [&](Runtime& runtime) {
+    client = runtime.domain.Spawn("crowd", [&] {
+      const Deadline deadline = Deadline::After(runtime.clock.Now(), seconds(4));
+      std::vector<RedisVisit> visits;
+      while (refusal.ok()) {
+        RedisVisit& visit = visits.emplace_back(RedisVisit::Open(runtime, "node1:6379", deadline).value());
+        refusal = visit.Ask({"a"}, deadline).status();
+      }
+    });
+  });
+  test.world.RunUntil([&] { return !refusal.ok(); }, seconds(10));
+  CHECK(refusal.code() == StatusCode::kTimeout);
+  CHECK(refusal.message().starts_with("OOM The connection was refused"));
 }
 
 TEST_CASE("RedisDoor: half a command does not keep its connection for ever") {
