@@ -18,10 +18,7 @@ Bytes KeyOf(int number) {
 }
 
 void WithOneReplica(const std::function<void(RoutingClient&)>& story, bool compresses = false) {
-  const auto tune = [compresses](StoreOptions& options) {
-    options.engine.compress = compresses;
-    if (compresses) options.engine.write_buffer_bytes = 2 * kValueBytes;
-  };
+  const auto tune = [compresses](StoreOptions& options) { options.engine.compress = compresses; };
   Cluster cluster({.placement = true, .replicas = 1, .tikv_doors = true, .tune = tune});
   CHECK(cluster.Run([&](KvClient& kv, AdminClient& admin) {
     REQUIRE(cluster.Initialise(admin).ok());
