@@ -67,6 +67,20 @@ Status Transact(RedisVisit& visit, ShelfLaw& law, uint64_t number, const RedisCo
   return answers.status();
 }
 
+/// Sends `reads` at once and without MULTI, so each is a look of its own. They get numbers that derive from `number`.
+Status ReadInPipeline(RedisVisit& visit, ShelfLaw& law, uint64_t number, const RedisCommands& reads,
+                      Deadline deadline) {
+  const auto number_of = [number](uint64_t place) { return number | place << 48; };
+  for (size_t i = 0; i < reads.size(); ++i) law.Asked(number_of(i), {reads[i]}, false);
+  ORRERY_RETURN_IF_ERROR(visit.Send(reads, deadline));
+  for (size_t i = 0; i < reads.size(); ++i) {
+    ORRERY_ASSIGN_OR_RETURN(const RedisAnswer answer, visit.TakeAnswer(deadline));
+    ORRERY_RETURN_IF_ERROR(answer.Outcome());
+    law.Answered(number_of(i), {answer});
+  }
+  return Status::Ok();
+}
+
 /// All that can be known of a shelf.
 RedisCommands Inventory(const Bytes& shelf) {
   RedisCommands commands = {RedisWords{"STRLEN", JournalOf(shelf)}};
@@ -99,10 +113,12 @@ Status RedisWorkload::LookAtShelf(const WorkloadClient& client, const Operation&
   const Bytes shelf = Key(kShelf, operation.key);
   Random draws(operation.detail);
   const RedisCommands reads = ShelfReads(shelf);
+  const uint64_t number = ValueNumber(client.index, operation.ordinal);
+  if (draws.Split("pipeline").Chance(0.3))
+    return ReadInPipeline(visit, shelves_[operation.key], number, reads, deadline);
   const RedisCommands commands =
       draws.Chance(0.4) ? Inventory(shelf) : RedisCommands(1, reads[draws.Below(reads.size())]);
-  return Transact(visit, shelves_[operation.key], ValueNumber(client.index, operation.ordinal), commands, false,
-                  deadline);
+  return Transact(visit, shelves_[operation.key], number, commands, false, deadline);
 }
 
 Status RedisWorkload::FinishShelf(RedisVisit& visit, uint64_t number, Deadline deadline) {
