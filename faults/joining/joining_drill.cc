@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "api/protocol/http/http_fetch.h"
@@ -207,7 +208,8 @@ bool JoiningDrill::HideDisks(Random random) {
     if (random.Chance(0.3)) machines_.LosePowerAtMutation(machine, 1 + random.Below(12));
     if (random.Chance(0.3)) machines_.Run(milliseconds(random.Between(0, 3000)));
   }
-  if (victims.size() == 1 && random.Chance(0.5)) InitAlone(victims.front());
+  const bool founder_runs = std::any_of(hidden_.begin(), hidden_.begin() + kFounders, std::logical_not());
+  if (founder_runs && !victims.empty() && random.Chance(0.5)) InitAlone(victims.back());
   if (random.Chance(0.7)) StartInit(0, random);
   if (random.Chance(0.3)) Partition(random);
   machines_.Run(milliseconds(random.Between(2000, 10'000)));
