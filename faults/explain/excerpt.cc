@@ -23,9 +23,9 @@ bool IsRegionChange(const std::string& kind) {
          kind == "fence";
 }
 
-/// The text of a call without the numbers in which its attempts differ.
+/// The text of a call or a Raft message without the numbers in which its repetitions differ.
 std::string WithoutAttempt(std::string text) {
-  for (const std::string_view field : {"call ", "current_ts=", "caller_start_ts=", "lock_ttl="}) {
+  for (const std::string_view field : {"call ", "current_ts=", "caller_start_ts=", "lock_ttl=", "round "}) {
     for (size_t at = text.find(field); at != std::string::npos; at = text.find(field, at + 1)) {
       const size_t digits = at + field.size();
       text.erase(digits, text.find_first_not_of("0123456789", digits) - digits);
@@ -110,6 +110,11 @@ class ExcerptChooser {
       return subject_.HasKeyOf(event) && (IsRowChange(event) || event.kind == "anomaly");
     });
     TakeAround(count_ / 2, count_ / 20, [&](const TimelineEvent& event) { return subject_.HasKeyOf(event); });
+    // What a client was told about a write may be the very thing that is wrong.
+    TakeAround(count_ / 8, 0, [&](const TimelineEvent& event) {
+      const bool is_unconfirmed = event.text.ends_with("without effect") || event.text.ends_with("outcome unknown");
+      return event.kind == "client" && is_unconfirmed && !event.text.starts_with("get ") && subject_.HasKeyOf(event);
+    });
   }
 
   void ChooseTransactions() {
@@ -256,7 +261,7 @@ void FoldRepeats(std::vector<TimelineEvent>& events) {
   for (size_t i = 0; i < events.size(); ++i) {
     const TimelineEvent& event = events[i];
     const bool is_call = (event.kind == "reply" && event.text.starts_with("call ")) || event.kind == "no_reply";
-    if (is_call) calls[event.lane + WithoutAttempt(event.text)].push_back(i);
+    if (is_call || event.kind == "raft") calls[event.lane + WithoutAttempt(event.text)].push_back(i);
   }
   for (const auto& [text, same] : calls) {
     if (same.size() <= kRepeatsShownMax) continue;

@@ -165,8 +165,10 @@ class Explainer {
     }
     if (!options_.asked.empty()) return timeline_.events.size() - 1;
     if (timeline_.anomaly) return *timeline_.anomaly;
-    // An operation may go on with other transactions long after those of the witness.
-    const bool has_others = timeline_.events[*timeline_.violation].txns.size() > subject_.txns.size();
+    // An operation may go on with other transactions long after those of the witness, and a check may notice late.
+    const TimelineEvent& violation = timeline_.events[*timeline_.violation];
+    const bool has_others =
+        violation.txns.size() > subject_.txns.size() || (!violation.txns.empty() && !subject_.HasTxnOf(violation));
     for (size_t i = *timeline_.violation; has_others && i-- > 0;) {
       if (IsRowChange(timeline_.events[i]) && subject_.HasTxnOf(timeline_.events[i])) return i;
     }

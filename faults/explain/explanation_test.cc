@@ -83,6 +83,39 @@ TEST_CASE("Explain: the witness dates the violation, and its key's history has t
   }
 }
 
+TEST_CASE("Explain: repeated Raft messages do not crowd out the one before them") {
+  Timeline timeline{.words = "region 2 index 7: store 1 and store 3 applied different entries"};
+  std::string trace = "1.0 - node3/boot1 raft region 2: 1->3 heartbeat term 4 commit 9 round 1\n";
+  for (int round = 1; round < 100; ++round) {
+    trace += fmt::format("1.1 - node1/boot1 raft region 2: 3->1 heartbeat-answer term 4 round {}\n", round);
+  }
+  timeline.events = ParseTrace(trace + "2.0 - invariant violation x\n");
+  MarkWitness(timeline, 0);
+  CHECK(Shows(Explain(timeline, {}), "heartbeat term 4 commit 9"));
+}
+
+TEST_CASE("Explain: a write that was reported as failed is shown among many reads of its key") {
+  Timeline timeline{.words = "register: k is wrong"};
+  std::string trace = "1.0 1 register0/client1 client delete key 3 #8: failed, without effect\n";
+  for (int i = 0; i < 100; ++i) {
+    trace += fmt::format("1.1 - node1/boot1 reply call {0} RawGet key=\"k\" -> ok value={0}\n", i);
+  }
+  timeline.events = ParseTrace(trace + "2.0 - invariant violation x\n");
+  timeline.events.front().keys = {"k"};
+  MarkWitness(timeline, 0);
+  CHECK(Shows(Explain(timeline, {}), "delete key 3 #8: failed"));
+}
+
+TEST_CASE("Explain: the history ends with the witness's transaction if the check noticed it much later") {
+  Timeline timeline{.words = "bank: transaction 2000000000005 was aborted for nothing"};
+  timeline.events = ParseTrace(
+      "1.0 5 node1/boot1 rollback key \"k\" start_ts 2000000000005: rollback record\n"
+      "5.0 9 bank0/client1 client transfer key 1 #9: acknowledged\n");
+  timeline.events.back().txns = {2'000'000'000'900};
+  MarkWitness(timeline, 9);
+  CHECK(Shows(Explain(timeline, {.command = "explain"}), "--break-at 5\n"));
+}
+
 TEST_CASE("MarkWitness: of many keys that were read, those that changed last are the suspects") {
   Timeline timeline{.words = "a: read a b c d e f g, start_ts 2000000000007, commit_ts 2000000000001"};
   std::string trace;

@@ -54,7 +54,7 @@ Named NamedInLine(const std::string& line, const Subject& known) {
     constexpr std::string_view kPunctuation = ".,;:()[]\"'";
     word.erase(0, word.find_first_not_of(kPunctuation));
     word.erase(word.find_last_not_of(kPunctuation) + 1);
-    if (known.keys.contains(word)) named.keys.push_back(word);
+    if (!word.empty() && known.keys.contains(word)) named.keys.push_back(word);
     const uint64_t number = std::strtoull(word.c_str(), nullptr, 10);
     if (known.txns.contains(number) && before != "commit_ts") named.txns.push_back(number);
   }
