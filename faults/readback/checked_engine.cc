@@ -95,10 +95,15 @@ class CheckedEngine final : public Engine {
   Status Apply(const WriteBatch& batch) override {
     Status status = engine_->Apply(batch);
     if (status.code() == StatusCode::kBusy) return status;
+    const std::vector<WrittenRows::Key> swept = LastRowsOfRanges(batch);
     if (const std::optional<WrittenRows::Key> key = rows_.Apply(batch)) {
       checks_.report("stored-row",
                      fmt::format("the {} is written while an import replaces it", RowText(key->first, key->second)),
                      "imported");
+    }
+    // Nobody else reads a range that has lost its owner.
+    for (const auto& [family, key] : swept) {
+      if (status.ok()) static_cast<void>(TryGet(family, key));
     }
     return status;
   }
@@ -144,6 +149,22 @@ class CheckedEngine final : public Engine {
 
  private:
   ReadCheck CheckOfPresent() { return {rows_.Present(), ReadCheck::LogRows::kIgnored, checks_.report}; }
+
+  /// A few written rows of each range that `batch` is about to delete.
+  std::vector<WrittenRows::Key> LastRowsOfRanges(const WriteBatch& batch) const {
+    constexpr size_t kRowsPerRange = 4;
+    std::vector<WrittenRows::Key> keys;
+    if (!batch.has_ranges()) return keys;
+    batch.ForEach([&](const WriteBatch::Change& change) {
+      if (change.kind != WriteBatch::Kind::kDeleteRange) return;
+      const WrittenRows::Table& table = rows_.table(change.family);
+      auto row = change.value.empty() ? table.end() : table.lower_bound(change.value);
+      for (size_t i = 0; i < kRowsPerRange && row != table.begin() && (--row)->first >= change.key; ++i) {
+        keys.emplace_back(change.family, row->first);
+      }
+    });
+    return keys;
+  }
 
   Status Rewritten(Status status) {
     was_rewritten_ = true;
