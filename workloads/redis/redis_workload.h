@@ -112,6 +112,7 @@ class RedisWorkload final : public RecordingWorkload {
   Status SplitShelf(const WorkloadClient& client, const Operation& operation, Deadline deadline);
   Status SendPipelines(const WorkloadClient& client, const Operation& operation, Deadline deadline);
   Status RaceForField(const WorkloadClient& client, const Operation& operation, Deadline deadline);
+  Status RaceForPair(const WorkloadClient& client, const Operation& operation, Deadline deadline);
   Status DrawTickets(const WorkloadClient& client, const Operation& operation, Deadline deadline);
   Status FinishShelf(RedisVisit& visit, uint64_t number, Deadline deadline);
 

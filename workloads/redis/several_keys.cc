@@ -163,7 +163,32 @@ Status RedisWorkload::SendPipelines(const WorkloadClient& client, const Operatio
       if (wrong_pipeline_.empty()) wrong_pipeline_ = JudgePipeline(commands, answers);
     }
   }
-  return outcome.ok() && draws.Chance(0.5) ? RaceForField(client, operation, deadline) : outcome;
+  ORRERY_RETURN_IF_ERROR(outcome);
+  return draws.Chance(0.5) ? RaceForField(client, operation, deadline) : RaceForPair(client, operation, deadline);
+}
+
+/// One client sets two distant keys together, while another one reads both in a pipeline.
+Status RedisWorkload::RaceForPair(const WorkloadClient& client, const Operation& operation, Deadline deadline) {
+  constexpr int kRounds = 3;
+  const uint64_t number = ValueNumber(client.index, operation.ordinal);
+  const Bytes low = Key("a-pair", number);
+  const Bytes high = Key("z-pair", number);
+  const RedisCommands reads(4, {"MGET", low, high});
+  ORRERY_ASSIGN_OR_RETURN(RedisVisit writer, Visit(client, operation, deadline));
+  ORRERY_ASSIGN_OR_RETURN(RedisVisit reader, Visit(client, operation, deadline));
+  for (int round = 0; round < kRounds; ++round) {
+    ORRERY_RETURN_IF_ERROR(reader.Send(reads, deadline));
+    const Bytes value = std::to_string(round);
+    ORRERY_RETURN_IF_ERROR(writer.Ask({"MSET", low, value, high, value}, deadline).status());
+    for (size_t i = 0; i < reads.size(); ++i) {
+      ORRERY_ASSIGN_OR_RETURN(const RedisAnswer both, reader.TakeAnswer(deadline));
+      ORRERY_RETURN_IF_ERROR(both.Outcome());
+      if (!wrong_pipeline_.empty() || (both.parts.size() == 2 && both.parts[0].text == both.parts[1].text)) continue;
+      wrong_pipeline_ =
+          "MGET " + low + " " + high + " returned " + both.ToString() + ", but they are always set together";
+    }
+  }
+  return Status::Ok();
 }
 
 /// Clients of two stores increment one field at the same time, so that their batches conflict.
