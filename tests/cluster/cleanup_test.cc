@@ -322,6 +322,13 @@ TEST_CASE("Timers: a key expires on time while a large collection is being remov
   CHECK(scene.NewestVersionIsDelete("order"));
 }
 
+TEST_CASE("Timers: a key whose time to live was prolonged expires on time") {
+  CleanupScene scene;
+  REQUIRE(scene.cluster.Finalize().ok());
+  scene.Redis(1, "r('set', 'k1:due:5000', 1, 'px', 3000)");
+  CHECK(scene.LatenessOfEvents(1, "r('pexpire', due(5000), 5000)") < seconds(2));
+}
+
 TEST_CASE("Timers: keys that expire together among many live ones cost three rows each") {
   constexpr uint64_t kExpiring = 300;
   CleanupScene scene;

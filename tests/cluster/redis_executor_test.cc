@@ -96,6 +96,26 @@ TEST_CASE("Redis executor: a write with a long reply runs once and is answered, 
   });
 }
 
+TEST_CASE("Redis executor: a long reply comes only once if its transaction runs again at the leader") {
+  LeaderScene scene;
+  Finalize(scene);
+  scene.Tell([&] {
+    const auto parts_sent = [&] { return scene.cluster.ProbeCount("redis.forward.part_sent"); };
+    const Bytes place = RedisPlace(0, "k");
+    const auto rival = scene.clients->transactions.Begin({}, scene.In()).value();
+    REQUIRE(rival->Put(place, rival->Get(place, scene.In()).value().value(), scene.In()).ok());
+    RedisVisit visit = scene.Connect(scene.follower);
+    const uint64_t before = parts_sent();
+    REQUIRE(visit.Send({LongScript("redis.call('incr', 'k')")}, scene.In()).ok());
+    for (const Deadline end = scene.In(seconds(5)); parts_sent() == before; scene.Sleep(microseconds(20))) {
+      REQUIRE(!end.PassedAt(scene.cluster.Now()));
+    }
+    REQUIRE(rival->Commit(scene.In()).ok());
+    CHECK(IsLongReply(scene.Reply(visit), 1));
+    CHECK(parts_sent() - before >= 22);
+  });
+}
+
 TEST_CASE("Redis executor: whatever a client has really written is invalidated with the reply") {
   const std::vector<RedisCommands> writes = {
       {{"SET", "c", "2"}},
