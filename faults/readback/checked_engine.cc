@@ -150,9 +150,9 @@ class CheckedEngine final : public Engine {
  private:
   ReadCheck CheckOfPresent() { return {rows_.Present(), ReadCheck::LogRows::kIgnored, checks_.report}; }
 
-  /// A few written rows of each range that `batch` is about to delete.
+  /// The last written rows of each range that `batch` is about to delete.
   std::vector<WrittenRows::Key> LastRowsOfRanges(const WriteBatch& batch) const {
-    constexpr size_t kRowsPerRange = 4;
+    constexpr size_t kRowsPerRange = 512;
     std::vector<WrittenRows::Key> keys;
     if (!batch.has_ranges()) return keys;
     batch.ForEach([&](const WriteBatch::Change& change) {
