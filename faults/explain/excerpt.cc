@@ -107,9 +107,13 @@ class ExcerptChooser {
   /// Changes have a share of their own, so that many reads or retries do not crowd them out.
   void ChooseKeys() {
     TakeAround(count_ / 3, count_ / 20, [&](const TimelineEvent& event) {
-      return subject_.HasKeyOf(event) && (IsRowChange(event) || event.kind == "anomaly");
+      return subject_.HasKeyOf(event) && ((IsRowChange(event) && event.kind != "collect") || event.kind == "anomaly");
     });
-    TakeAround(count_ / 2, count_ / 20, [&](const TimelineEvent& event) { return subject_.HasKeyOf(event); });
+    // One round of garbage collection may remove dozens of versions.
+    TakeAround(count_ / 8, count_ / 20,
+               [&](const TimelineEvent& event) { return subject_.HasKeyOf(event) && event.kind == "collect"; });
+    TakeAround(count_ / 2, count_ / 20,
+               [&](const TimelineEvent& event) { return subject_.HasKeyOf(event) && event.kind != "collect"; });
     // What a client was told about a write may be the very thing that is wrong.
     TakeAround(count_ / 8, 0, [&](const TimelineEvent& event) {
       const bool is_unconfirmed = event.text.ends_with("without effect") || event.text.ends_with("outcome unknown");

@@ -102,15 +102,22 @@ class Explainer {
     AddEvent(*timeline_.violation);
   }
 
+  bool IsOfOtherFile(const TimelineEvent& loss) const {
+    const size_t begin = timeline_.words.find("engine/");
+    if (begin == std::string::npos || loss.text.ends_with("ignores fsync")) return false;
+    const std::string file = timeline_.words.substr(begin, timeline_.words.find_first_of(" :,\n", begin) - begin);
+    return loss.text.find(file) == std::string::npos;
+  }
+
   /// A disk that ignores fsync explains any failure. One that has lost a file's name may be harmless, so it counts only
-  /// at a store that the witness names.
+  /// at a store that the witness names, and not if the witness is about another file.
   void AddSyncedLosses() {
     std::vector<size_t> of_subject;
     std::vector<size_t> of_liars;
     for (size_t i = 0; i < timeline_.violation.value_or(0); ++i) {
       const TimelineEvent& event = timeline_.events[i];
       if (event.kind != "lost") continue;
-      if (subject_.lanes.contains(event.lane)) of_subject.push_back(i);
+      if (subject_.lanes.contains(event.lane) && !IsOfOtherFile(event)) of_subject.push_back(i);
       if (event.text.ends_with("ignores fsync")) of_liars.push_back(i);
     }
     const std::vector<size_t>& losses = of_subject.empty() ? of_liars : of_subject;

@@ -128,6 +128,29 @@ TEST_CASE("MarkWitness: of many keys that were read, those that changed last are
   CHECK(timeline.subject.txns == std::set<uint64_t>{2'000'000'000'007});
 }
 
+TEST_CASE("Explain: the key with the wrong answer is followed, and collected versions do not hide its commit") {
+  Timeline timeline{.words = "redis: GET a ; GET b ; GET c ; GET d ; GET e ; PEXPIRETIME f returned -1, expected 5"};
+  std::string trace;
+  for (const char key : std::string_view("fabcde")) {
+    trace += fmt::format("1.0 - node1/boot1 commit key \"{}\" start_ts 200000000000{}\n", key, key - 'a' + 1);
+  }
+  for (int i = 0; i < 100; ++i) trace += fmt::format("1.5 - node1/boot1 collect key \"f\": put {}\n", i);
+  timeline.events = ParseTrace(trace + "2.0 - invariant verdict x\n");
+  MarkWitness(timeline, 0);
+  CHECK(Shows(Explain(timeline, {}), "commit    key \"f\""));
+}
+
+TEST_CASE("Explain: a lost file is no cause if the witness is about another one") {
+  for (const std::string file : {"engine/000018.sst", "engine/000056.log"}) {
+    Timeline timeline{.words = "store 1 could lose " + file + " before byte 162"};
+    timeline.events = ParseTrace(
+        "1.0 - node1/boot1 lost store 1 lost 9 bytes of engine/000018.sst that it had synced, and the file's name\n"
+        "2.0 - invariant violation x\n");
+    MarkWitness(timeline, 0);
+    CHECK(Shows(Explain(timeline, {}), "a power loss took data") == file.ends_with(".sst"));
+  }
+}
+
 TEST_CASE("MarkWitness: a wrong final read is dated by its reply") {
   Timeline timeline{.words = "bank: T1 by bank0/final (start_ts 2000000000000)"};
   timeline.events = ParseTrace(

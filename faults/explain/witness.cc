@@ -93,6 +93,11 @@ Named NamedIn(const Timeline& timeline) {
   std::istringstream lines(timeline.words.substr(has_name ? name_end : 0));
   for (std::string line; std::getline(lines, line);) {
     const Named own = NamedInLine(line, known);
+    // Of a list of commands, only the last one has the wrong answer.
+    if (const size_t wrong = line.find(" returned "); wrong != std::string::npos) {
+      const size_t begin = line.rfind("; ", wrong);
+      if (begin != std::string::npos) add_keys(NamedInLine(line.substr(begin, wrong - begin), known).keys);
+    }
     add_keys(own.keys);
     named.txns.insert(named.txns.end(), own.txns.begin(), own.txns.end());
   }
