@@ -33,6 +33,7 @@ constexpr double kBorderShare = 0.3;
 /// In these episodes all requests are about the same key, or the same two.
 constexpr double kFewKeysShare = 0.4;
 constexpr Duration kSplitPoll = milliseconds(20);
+constexpr Duration kSplitPatience = milliseconds(1250);
 constexpr double kExpiryPauseShare = 0.25;
 
 /// What precedes the user key in requests. The network adds it to transactional keys where a protocol needs it.
@@ -317,7 +318,7 @@ void Episode::SplitAtBorders() {
     return {};
   };
   const Instant now = client_.runtime.clock.Now();
-  const Deadline soon = Deadline::After(now, (deadline_.at() - now) / 4);
+  const Deadline soon = Deadline::After(now, std::min(kSplitPatience, (deadline_.at() - now) / 4));
   RegionWish wish{.region = holder().id};
   for (const Bytes& row : {rows.begin, rows.end}) {
     if (holder().Contains(row) && holder().begin != row) wish.keys.push_back(row);
