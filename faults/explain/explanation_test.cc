@@ -161,6 +161,16 @@ TEST_CASE("MarkWitness: a wrong final read is dated by its reply") {
   CHECK(timeline.violation == size_t{0});
 }
 
+TEST_CASE("MarkWitness: a client that waits without having named a key is followed itself") {
+  Timeline timeline{.words = "w0/client3 has had no success, though store 1 is healthy"};
+  timeline.events = ParseTrace(
+      "1.0 5 w0/client3 client put key 1 #2: acknowledged\n"
+      "2.0 6 node1/boot1 leader region 2 term 3 peer 1\n"
+      "9.0 - invariant violation x\n");
+  MarkWitness(timeline, 0);
+  CHECK(timeline.subject.lanes == std::set<std::string>{"w0/client3"});
+}
+
 TEST_CASE("MarkWitness: a client that waits is followed by the keys of its operation") {
   Timeline timeline{.words = "w0/client3 has had no success since store 3 stopped"};
   timeline.events = ParseTrace(

@@ -144,6 +144,11 @@ Subject SubjectOfWitness(const Timeline& timeline, const Named& named) {
   for (const uint64_t store : StoresIn(words)) subject.lanes.insert("node" + std::to_string(store));
   if (subject.keys.empty()) subject.keys = FirstOf(KeysOfWaitingClient(timeline), kSubjectKeysMax);
   if (!subject.keys.empty() || !subject.txns.empty() || !subject.regions.empty()) return subject;
+  const std::string client = words.substr(0, words.find(' '));
+  const auto is_its_operation = [&](const TimelineEvent& event) {
+    return event.kind == "client" && event.lane == client;
+  };
+  if (std::ranges::any_of(timeline.events, is_its_operation)) return {.lanes = {client}};
   // As after an assertion: what was being done last is the best guess.
   const TimelineEvent& last = timeline.events[*timeline.violation];
   for (size_t i = *timeline.violation + 1; i-- > 0 && timeline.events[i].event + 1 >= last.event;) {
