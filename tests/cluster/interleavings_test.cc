@@ -225,6 +225,20 @@ TEST_CASE("Portions: a sync and a power loss between two of them lose no row of 
   CHECK(stage.RawRows(store) == stage.RawRows(StoreAfter(store)));
 }
 
+TEST_CASE("Portions: a snapshot that is wanted between two of them has all write ids") {
+  Stage stage({"kv.apply.small_portions", "region.apply.pause_in_portions"});
+  REQUIRE(stage.Finalize().ok());
+  const StoreId behind = StoreAfter(stage.LeaderOf(kFirstRegion));
+  stage.Crash(behind);
+  stage.PutMany(0, 60);
+  stage.BeginPortions(500, stage.ProbeCount("region.apply.portion") + 2000, 0);
+  stage.Boot(behind);
+  stage.Await([&] { return stage.ProbeCount("region.snapshot.awaits_portions") + stage.watch().snapshots() > 0; });
+  CHECK(stage.ProbeCount("region.snapshot.awaits_portions") > 0);
+  stage.world().RunFor(seconds(20));
+  CHECK(stage.AwaitEqual({StoreId(1), StoreId(2), kThird}));
+}
+
 TEST_CASE("Portions: rows that expire while their batch is still being applied are removed") {
   Stage stage(
       {"kv.apply.small_portions", "region.apply.pause_in_portions", "server.raw.sweep_at_once", "server.cleanup.audit"},

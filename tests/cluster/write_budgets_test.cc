@@ -19,10 +19,8 @@ namespace {
 /// Three stores with a journal and the usual tick.
 class BudgetScene {
  public:
-  explicit BudgetScene(const EngineOptions& engine = {}, bool has_short_logs = false)
-      : cluster({.placement = true, .tune = [engine, has_short_logs](StoreOptions& options) {
-                   if (has_short_logs) options.region.log_entries_max = 20;
-                   if (has_short_logs) options.region.log_entries_min = 5;
+  explicit BudgetScene(const EngineOptions& engine = {})
+      : cluster({.placement = true, .tune = [engine](StoreOptions& options) {
                    options.region.tick = RegionOptions().tick;
                    options.engine = engine;
                  }}) {}
@@ -248,32 +246,6 @@ TEST_CASE("Write budgets: a batch of many rows enters the engine in portions, an
     scene.Sleep(seconds(1));
     CHECK(scene.cluster.world().SightingOf("region.apply.portion").count >= 3 * kRows / 500);
   });
-}
-
-TEST_CASE("Write budgets: a snapshot that is wanted between two portions of a batch waits for its end") {
-  BudgetScene scene({}, true);
-  scene.Tell([&] {
-    sim::World& world = scene.cluster.world();
-    const auto later = [&](const std::function<void()>& change) { world.Schedule(world.Now(), "change", change); };
-    KvClient& kv = scene.clients->kv;
-    std::vector<KeyValue> rows;
-    for (size_t i = 0; i < 4000; ++i) rows.push_back({.key = fmt::format("{:05}", i), .value = "v"});
-    const auto has_waited = [&] { return scene.cluster.ProbeCount("region.snapshot.awaits_portions") > 0; };
-    for (int round = 0; round < 10 && !has_waited(); ++round) {
-      later([&] { world.Crash(NodeId(3), sim::CrashKind::kProcessKill); });
-      for (int i = 0; i < 60; ++i) REQUIRE(kv.Put("filler", "v", scene.In()).ok());
-      const uint64_t snapshots = scene.cluster.watch().snapshots();
-      later([&] { world.Boot(NodeId(3)); });
-      scene.Together(2, [&](size_t) {
-        for (int i = 0; i < 20 && scene.cluster.watch().snapshots() == snapshots; ++i) {
-          REQUIRE(kv.PutTogether(rows, scene.In()).ok());
-        }
-      });
-      scene.Sleep(seconds(5));
-    }
-    CHECK(has_waited());
-  });
-  CHECK(scene.cluster.watch().violations().empty());
 }
 
 TEST_CASE("Scan budgets: the long values of fresh rows take no lookups, in either direction") {
