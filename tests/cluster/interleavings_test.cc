@@ -228,7 +228,7 @@ TEST_CASE("Portions: a sync and a power loss between two of them lose no row of 
 TEST_CASE("Portions: a snapshot that is wanted between two of them has all write ids") {
   Stage stage({"kv.apply.small_portions", "region.apply.pause_in_portions"}, true);
   REQUIRE(stage.Finalize().ok());
-  const StoreId behind = StoreAfter(stage.LeaderOf(kFirstRegion));
+  const StoreId behind = stage.LeaderOf(kFirstRegion) == kThird ? StoreId(2) : kThird;
   stage.Crash(behind);
   stage.PutMany(0, 60);
   stage.BeginPortions(500, stage.ProbeCount("region.apply.portion") + 2000, 0);
