@@ -49,7 +49,9 @@ void CommitBehind(TransactionParts& parts, std::shared_ptr<const CommitPlan> pla
                      parts.behind.TrySpawn(
                          {"commit", start}, [&parts, plan = std::move(plan), commit, keys = std::move(keys)]() mutable {
                            const Deadline patience = Deadline::After(parts.runtime.clock.Now(), kBehindPatience.Get());
-                           CommitKeys(parts.regions, *plan, commit, std::move(keys), patience).IgnoreError();
+                           if (!CommitKeys(parts.regions, *plan, commit, std::move(keys), patience).ok()) {
+                             ORRERY_PROBE(parts.runtime.probes, "client.txn.locks_left_to_expire");
+                           }
                          });
   if (!begun) ORRERY_PROBE(parts.runtime.probes, "client.txn.commit_left_to_others");
 }

@@ -282,6 +282,7 @@ bool LivenessWatch::IsCutOffFromParent(const RegionSights& sights, StoreId store
 
 bool LivenessWatch::AreLocksAbandoned() {
   const uint64_t count = world_.SightingOf("client.txn.locks_left_to_expire").count +
+                         world_.SightingOf("client.txn.commit_left_to_others").count +
                          world_.SightingOf("client.txn.rollback_left_to_others").count;
   const auto is_injection = [](const auto& site) {
     return site.first.starts_with("timeout.") || site.first.starts_with("error.");
