@@ -231,9 +231,12 @@ TEST_CASE("Portions: a snapshot that is wanted between two of them has all write
   const StoreId behind = stage.LeaderOf(kFirstRegion) == kThird ? StoreId(2) : kThird;
   stage.Crash(behind);
   stage.PutMany(0, 60);
-  stage.BeginPortions(500, stage.ProbeCount("region.apply.portion") + 2000, 0);
+  const uint64_t snapshots = stage.watch().snapshots();
+  const StoreId leader = stage.BeginPortions(kPieceRowsMax, stage.ProbeCount("region.apply.portion") + 3000, 0);
   stage.Boot(behind);
-  stage.Await([&] { return stage.ProbeCount("region.snapshot.awaits_portions") + stage.watch().snapshots() > 0; });
+  stage.Await(
+      [&] { return stage.ProbeCount("region.snapshot.awaits_portions") > 0 || stage.watch().snapshots() > snapshots; });
+  CHECK(stage.Replica(leader)->applies_in_portions());
   CHECK(stage.ProbeCount("region.snapshot.awaits_portions") > 0);
   stage.world().RunFor(seconds(20));
   CHECK(stage.AwaitEqual({StoreId(1), StoreId(2), kThird}));
