@@ -231,6 +231,7 @@ TEST_CASE("Portions: a snapshot that is wanted between two of them has all write
   const StoreId behind = stage.LeaderOf(kFirstRegion) == kThird ? StoreId(2) : kThird;
   stage.Crash(behind);
   stage.PutMany(0, 60);
+  stage.world().RunFor(seconds(10));  // The leader cuts its log.
   const uint64_t snapshots = stage.watch().snapshots();
   const StoreId leader = stage.BeginPortions(kPieceRowsMax, stage.ProbeCount("region.apply.portion") + 3000, 0);
   stage.Boot(behind);
