@@ -106,7 +106,7 @@ Result<RedisAnswer> RedisVisit::TakeValue(Deadline deadline) {
   if (type == '+' || type == ',') return RedisAnswer{.kind = RedisAnswer::Kind::kText, .text = rest};
   if (type == '-' && error_seen_) error_seen_(rest);
   // The store says this instead of accepting the connection, so it has read no command.
-  if (type == '-' && rest.starts_with("ERR not enough memory")) {
+  if (type == '-' && rest.starts_with("ERR not enough memory: the store uses")) {
     return Status(StatusCode::kTimeout, "OOM The connection was refused: " + rest);
   }
   if (type == '-') return RedisAnswer{.kind = RedisAnswer::Kind::kError, .text = rest};
