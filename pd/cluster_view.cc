@@ -68,7 +68,11 @@ Status ClusterView::HearStore(const StoreReport& report) {
     return Status(StatusCode::kNotFound, "store " + ToString(report.life.store) + " has not registered");
   }
   StoreView& store = found->second;
-  if (store.record.life != report.life || store.record.state == StoreState::kTombstone) {
+  if (store.record.state == StoreState::kTombstone) {
+    // Unlike kWrongTarget, this is not retried at other members.
+    return Status(StatusCode::kConflict, "store " + ToString(report.life.store) + " was removed");
+  }
+  if (store.record.life != report.life) {
     return Status(StatusCode::kWrongTarget, "this incarnation of store " + ToString(report.life.store) + " is over");
   }
   store.report = report;

@@ -193,8 +193,8 @@ void StoreAgent::ReportStore() {
   }
   const Result<StoreOrders> orders =
       reporter_.Report(report, Deadline::After(parts_.runtime.clock.Now(), kPatience.Get()));
-  if (orders.code() == StatusCode::kWrongTarget) {
-    registration_ = {StatusCode::kConflict, "this store was removed, or another directory has taken its id: stop it"};
+  if (orders.code() == StatusCode::kConflict) {
+    registration_ = {StatusCode::kConflict, "this store was removed from the cluster: stop it"};
   }
   if (!orders.ok()) return;  // The next beat says it again.
   registration_ = Status::Ok();
