@@ -37,7 +37,8 @@ class ClusterView {
   /// and did not listen: nobody is called silent for that.
   void Advance(Instant now);
 
-  /// kNotFound: the store must register first. kWrongTarget: it did, but with another life.
+  /// kNotFound: the store must register first. kWrongTarget: it did, but with another life. kConflict: it
+  /// was removed.
   Status HearStore(const StoreReport& report);
   /// kConflict: something newer is known. kInvalidArgument: no such region can be.
   Status HearRegion(RegionReport report);
