@@ -183,8 +183,7 @@ std::optional<RequestSender::Failure> RequestSender::Call(Router& router, StoreI
   } else if (const auto waiting = refused_.find({store, request.method.number()}); waiting != refused_.end()) {
     waiting->second.NotifyOne();
   }
-  const bool forgotten = reply.status.ok() && code == StatusCode::kNotFound;
-  if (IsFinal(code) && !(forgotten && request.retry_forgotten)) {
+  if (IsFinal(code)) {
     router.Confirm(store);
     outcome.payload = std::move(reply.payload);
     return std::nullopt;

@@ -60,8 +60,6 @@ class RequestSender {
     /// Finds the refusal in a typed response. Without it, refusals come as errors of the RPC.
     std::optional<FunctionRef<std::optional<RegionRefusal>(const Bytes& payload)>> refusal_in = {};
     Duration patience = {};  ///< The least time for one attempt; 0: as the options say.
-    /// Whether it is sent again when a store has forgotten its outcome (kNotFound). Safe only without a write name.
-    bool retry_forgotten = false;
   };
 
   /// Requires: options.Validate().ok(). The references outlive the sender. Backoffs are drawn from `random`.

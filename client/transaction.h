@@ -175,7 +175,7 @@ class TransactionClient {
   /// Suspends. kTimeout.
   Result<Timestamp> Now(Deadline deadline);
   /// When the transaction that began at `start` has committed; zero: it has not, and now never will. Requires: its
-  /// commit writes or locks `key`. Suspends. kTimeout.
+  /// commit writes or locks `key`. Suspends. kTimeout; kUnknownOutcome: the stores have forgotten the transaction.
   Result<Timestamp> Settle(Timestamp start, const Bytes& key, Deadline deadline);
   /// For callers that send protocol requests themselves. Owned by this client.
   RegionCaller& regions() { return regions_; }

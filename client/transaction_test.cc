@@ -231,6 +231,58 @@ TEST_CASE("Transaction: what a dead client left in the way is rolled back, or co
   }
 }
 
+TEST_CASE("Transaction: a commit ends at once when the store has forgotten its transaction") {
+  struct Case {
+    StoreMethod method;
+    TransactionOptions options;
+    StatusCode code;
+  };
+  const TransactionOptions two_phases{.async_commit = false, .one_phase = false};
+  for (const Case& each : {Case{StoreMethod::kKvPrewrite, {}, StatusCode::kUnknownOutcome},
+                           Case{StoreMethod::kKvPrewrite, {.one_phase = false}, StatusCode::kUnknownOutcome},
+                           Case{StoreMethod::kKvPrewrite, two_phases, StatusCode::kConflict},
+                           Case{StoreMethod::kKvCommit, two_phases, StatusCode::kUnknownOutcome}}) {
+    FakeCluster cluster;
+    cluster.forgotten = {each.method, StoreMethod::kKvCheckTxnStatus, StoreMethod::kKvBatchRollback};
+    Run(cluster, [&each](const Client& client) {
+      const auto txn = client.Begin(each.options);
+      CHECK(txn->Put("a", "1", client.In(seconds(5))).ok());
+      CHECK(txn->Commit(client.In(seconds(5))).code() == each.code);
+      CHECK((txn->failure() == TransactionFailure::kRolledBack) == (each.code == StatusCode::kConflict));
+    });
+    CHECK(cluster.requests[each.method] == 1);
+    CHECK(cluster.requests[StoreMethod::kKvCheckTxnStatus] + cluster.requests[StoreMethod::kKvBatchRollback] == 1);
+  }
+}
+
+TEST_CASE("Transaction: a forgotten transaction has nothing to roll back, and nobody can tell its outcome") {
+  FakeCluster cluster;
+  cluster.forgotten = {StoreMethod::kKvBatchRollback, StoreMethod::kKvCheckSecondaryLocks};
+  Run(cluster, [](const Client& client) {
+    const auto txn = client.Begin({.pessimistic = true});
+    CHECK(txn->Put("a", "1", client.In(seconds(5))).ok());
+    CHECK(txn->Rollback(client.In(seconds(5))).ToString() == "OK");
+    CHECK(client.txns.Settle(txn->start(), "a", client.In(seconds(5))).code() == StatusCode::kUnknownOutcome);
+  });
+  for (const StoreMethod method : cluster.forgotten) CHECK(cluster.requests[method] == 1);
+}
+
+TEST_CASE("Transaction: readers and writers go on if the lock in their way has been collected since they saw it") {
+  for (const bool writes : {false, true}) {
+    FakeCluster cluster;
+    cluster.Split("m");
+    Run(cluster, [writes](const Client& client) {
+      Die(client, {.async_commit = false});
+      client.cluster.forgotten = {StoreMethod::kKvCheckTxnStatus};
+      client.cluster.before_request = [&](StoreMethod method) {
+        if (method == StoreMethod::kKvCheckTxnStatus) client.cluster.rows = {};
+      };
+      CHECK((writes ? client.Put("z", "new").ok() : client.Get("z") == "(absent)"));
+      CHECK(client.cluster.requests[StoreMethod::kKvCheckTxnStatus] == 1);
+    });
+  }
+}
+
 /// Locks `key` behind the client's back, for a transaction whose time is up at once. With `least_commit` it is an
 /// async commit of "a" and "z".
 void PrewriteDirectly(FakeCluster& cluster, uint64_t start, const Bytes& key, uint64_t least_commit = 0) {

@@ -63,6 +63,10 @@ void FakeStore::Serve(StoreMethod method, void (FakeRows::*call)(const Request&,
       *response.mutable_region_error() = *std::move(error);
       return RpcReply(response.SerializeAsString());
     }
+    if (cluster_.forgotten.contains(method)) {
+      response.mutable_region_error()->mutable_undetermined_result()->set_forgotten(true);
+      return RpcReply(response.SerializeAsString());
+    }
     (cluster_.rows.*call)(request, response);
     int& lost = cluster_.lost_answers[method];
     if (lost == 0) return RpcReply(response.SerializeAsString());

@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <vector>
 
 #include "api/region.h"
@@ -23,7 +24,8 @@ struct FakeCluster {
   std::vector<Bytes> borders;  ///< User keys at which regions begin, besides the first. Ascending.
   /// So many times the next requests of a method have their effect, and the answer is lost.
   std::map<StoreMethod, int> lost_answers;
-  std::map<StoreMethod, int> requests;                   ///< How many came.
+  std::set<StoreMethod> forgotten;      ///< These are answered as if garbage collection had removed the transaction.
+  std::map<StoreMethod, int> requests;  ///< How many came.
   std::function<void(StoreMethod)> before_request = {};  ///< May be empty.
 
   /// Regions are cut anew; requests that name the old ones are refused.

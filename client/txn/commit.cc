@@ -87,6 +87,7 @@ Status RollBack(RegionCaller& regions, Timestamp start, std::vector<Bytes> keys,
     return response.has_error() ? FailureOf(response.error()).status : Status::Ok();
   };
   Status status = regions.ForEachRegion(std::move(keys), ask, deadline);
+  if (status.code() == StatusCode::kUnknownOutcome) return Status::Ok();  // Garbage collection has done it.
   if (!status.ok()) ORRERY_PROBE(regions.runtime().probes, "client.txn.locks_left_to_expire");
   return status;
 }
@@ -370,7 +371,11 @@ Status Commit::GiveUp(const Status& why, Deadline deadline) {
     failure_ = TransactionFailure::kConflict;
     return gave_way_;
   }
-  return why.code() == StatusCode::kUnknownOutcome ? Status(StatusCode::kTimeout, std::string(why.message())) : why;
+  if (why.code() != StatusCode::kUnknownOutcome) return why;
+  // The stores have forgotten the transaction, but this client knows that it has not committed.
+  const KeyFailure too_old = TooOldFailure();
+  if (failure_ == TransactionFailure::kNone) failure_ = too_old.failure;
+  return too_old.status;
 }
 
 Result<Timestamp> Commit::CommitPrimary(Deadline deadline) {

@@ -26,6 +26,11 @@ std::string_view TransactionFailureName(TransactionFailure failure) {
   ORRERY_UNREACHABLE("failure");
 }
 
+KeyFailure TooOldFailure() {
+  return Conflict(TransactionFailure::kRolledBack,
+                  "the transaction is too old: it began before the time for which old versions are kept");
+}
+
 KeyFailure FailureOf(const kvrpcpb::KeyError& error) {
   ORRERY_ASSERT(!error.has_locked());
   if (error.has_already_exist()) {
@@ -37,10 +42,7 @@ KeyFailure FailureOf(const kvrpcpb::KeyError& error) {
   if (error.has_conflict()) {
     const kvrpcpb::WriteConflict& conflict = error.conflict();
     if (conflict.reason() == kvrpcpb::WriteConflict::SelfRolledBack) {
-      if (conflict.conflict_commit_ts() == 0) {  // No rollback was found, nor anything else.
-        return Conflict(TransactionFailure::kRolledBack,
-                        "the transaction is too old: it began before the time for which old versions are kept");
-      }
+      if (conflict.conflict_commit_ts() == 0) return TooOldFailure();  // No rollback was found, nor anything else.
       return Conflict(TransactionFailure::kRolledBack, "others have rolled the transaction back");
     }
     return Conflict(TransactionFailure::kConflict, "key " + Printable(conflict.key()) + " was written by another at " +

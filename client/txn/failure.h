@@ -29,6 +29,8 @@ struct KeyFailure {
 };
 /// Requires: !error.has_locked().
 KeyFailure FailureOf(const kvrpcpb::KeyError& error);
+/// The GC safe point has passed the start of a transaction that has not committed.
+KeyFailure TooOldFailure();
 
 /// kTimeout: who waited for this lock has no more time.
 Status StayedLocked(const kvrpcpb::LockInfo& lock);

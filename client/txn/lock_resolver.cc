@@ -95,8 +95,10 @@ void LockResolver::Remember(uint64_t start, const Fate& fate) {
 Result<LockResolver::Fate> LockResolver::FateOf(const kvrpcpb::LockInfo& lock, Timestamp reader, Deadline deadline) {
   const auto known = fates_.find(lock.lock_version());
   if (known != fates_.end()) return known->second;
-  ORRERY_ASSIGN_OR_RETURN(const Fate fate, AskPrimary(lock, {.reader = reader}, deadline));
-  if (fate.kind != Fate::Kind::kAlive && fate.final) Remember(lock.lock_version(), fate);
+  const Result<Fate> fate = AskPrimary(lock, {.reader = reader}, deadline);
+  // Garbage collection has ended the lock since it was seen, as the caller will find when it tries again.
+  if (fate.code() == StatusCode::kUnknownOutcome) return Fate{};
+  if (fate.ok() && fate->kind != Fate::Kind::kAlive && fate->final) Remember(lock.lock_version(), *fate);
   return fate;
 }
 

@@ -40,6 +40,7 @@ class LockResolver {
   Result<bool> ClearForWrite(const std::vector<kvrpcpb::LockInfo>& locks, Deadline deadline);
   /// Ends `locks` whatever their TTL: commits them if their transaction has committed, and otherwise rolls it back.
   /// Requires: at least one lock; all have the same start and primary; all or none are pessimistic. kBusy: try again.
+  /// kUnknownOutcome: the stores have forgotten the transaction.
   Status ForceResolve(const std::vector<kvrpcpb::LockInfo>& locks, Deadline deadline);
   /// The same for whatever locks like `first` are at `keys`.
   Status ForceResolve(const kvrpcpb::LockInfo& first, std::vector<Bytes> keys, Deadline deadline);

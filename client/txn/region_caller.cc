@@ -115,14 +115,16 @@ Status RegionCaller::Send(const Call& call, const Route& route, Deadline deadlin
     const errorpb::Error* error = call.region_error();
     return error == nullptr ? std::nullopt : std::optional(RefusalOf(*error));
   };
-  const RequestSender::Request sending{.method = call.method,
-                                       .encode = encode,
-                                       .refusal_in = refusal_in,
-                                       .patience = allowance,
-                                       .retry_forgotten = true};
+  const RequestSender::Request sending{
+      .method = call.method, .encode = encode, .refusal_in = refusal_in, .patience = allowance};
   const SendOutcome outcome = sender_.SendToRegion(route, sending, deadline);
   // The caller may send the same message again.
   if (outcome.failures > 0) call.context.set_is_retry_request(true);
+  if (outcome.status.code() == StatusCode::kNotFound && call.region_error() != nullptr) {
+    ORRERY_PROBE(runtime_.probes, "client.txn.forgotten");
+    if (maybe_done != nullptr) *maybe_done = true;
+    return Status(StatusCode::kUnknownOutcome, std::string(outcome.status.message()));
+  }
   if (maybe_done != nullptr) *maybe_done = !outcome.status.ok() && (*maybe_done || copied || outcome.may_have_effect());
   return ReadStatus(outcome.status);  // An unknown outcome is reported through `maybe_done`.
 }

@@ -51,6 +51,7 @@ class RegionCaller {
   /// Asks the leader of a region until it has answered something else than where to go. Fills in the request's context,
   /// but for what the caller set. kEpochNotMatch: the region is another one now, cut the request anew; kTimeout; others
   /// are final. After an error `*maybe_done` (may be null) is set if the request may have its effect all the same.
+  /// kUnknownOutcome: garbage collection has ended all locks of the transaction and may have removed its records.
   template <class Request, class Response>
   Status Ask(const Route& route, StoreMethod method, Request& request, Response& response, Deadline deadline,
              bool* maybe_done = nullptr) {

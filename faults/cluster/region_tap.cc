@@ -38,23 +38,27 @@ bool IsForPlacementDriver(uint16_t method) {
   return method >= static_cast<uint16_t>(PdMethod::kRegister) && method < static_cast<uint16_t>(TrafficMethod::kReport);
 }
 
+/// Requires: it is a StoreMethod.
+bool IsForRawData(uint16_t method) {
+  return method < static_cast<uint16_t>(StoreMethod::kKvGet);
+}
+
 bool IsOfTikv(uint16_t method) {
   return method >= static_cast<uint16_t>(StoreMethod::kRawGet) && method < static_cast<uint16_t>(StoreMethod::kExport);
 }
 
-/// Through gRPC, a refusal comes as the response's region error, which is its first field or, from the coprocessor, its
-/// second.
-bool IsBusy(uint16_t method, const RpcResponseFrame& response) {
-  if (response.code == static_cast<uint8_t>(StatusCode::kBusy)) return true;
-  if (response.code != 0 || !IsOfTikv(method)) return false;
+/// It is the response's first field or, from the coprocessor, its second. Empty if there is none.
+errorpb::Error RegionErrorIn(uint16_t method, const RpcResponseFrame& response) {
+  errorpb::Error error;
+  if (response.code != 0 || !IsOfTikv(method)) return error;
   const uint32_t error_tag = method == static_cast<uint16_t>(StoreMethod::kCoprocessor) ? 0x12 : 0x0a;
   google::protobuf::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(response.payload.data()),
                                                static_cast<int>(response.payload.size()));
   uint32_t error_bytes = 0;
-  if (input.ReadTag() != error_tag || !input.ReadVarint32(&error_bytes)) return false;
+  if (input.ReadTag() != error_tag || !input.ReadVarint32(&error_bytes)) return error;
   input.PushLimit(static_cast<int>(error_bytes));
-  errorpb::Error error;
-  return error.ParseFromCodedStream(&input) && error.has_server_is_busy();
+  if (!error.ParseFromCodedStream(&input)) error.Clear();
+  return error;
 }
 
 template <class Message>
@@ -126,7 +130,7 @@ void RegionTap::NoteUse(const RpcRequestFrame& request, StoreId store, RegionId 
     (keys.ok() ? last_looked_up_[keys->end] : last_unknown_) = sent_;
     return;
   }
-  if (!region.valid() || method >= static_cast<uint16_t>(StoreMethod::kKvGet)) last_not_raw_ = sent_;
+  if (!region.valid() || !IsForRawData(method)) last_not_raw_ = sent_;
   if (request.method == RpcMethod(StoreMethod::kChanges)) {
     last_feed_ = sent_;
   } else if (region.valid()) {
@@ -149,7 +153,11 @@ void RegionTap::OnMessage(Endpoint from, Bytes message) {
   const Result<RpcResponseFrame> response = DecodeRpcResponse(message);
   if (const auto attempt = response.ok() ? attempts_.find(response->id.sequence) : attempts_.end();
       attempt != attempts_.end()) {
-    NoteAdmission(attempt->second, IsBusy(attempt->second.method, *response));
+    const uint16_t method = attempt->second.method;
+    const errorpb::Error error = RegionErrorIn(method, *response);
+    NoteAdmission(attempt->second,
+                  response->code == static_cast<uint8_t>(StatusCode::kBusy) || error.has_server_is_busy());
+    if (error.undetermined_result().forgotten() && !IsForRawData(method)) ++forgotten_answers_;
     if (const auto heartbeat = heartbeats_.extract(attempt->first); !heartbeat.empty() && response->code == 0) {
       kvrpcpb::TxnHeartBeatResponse renewal;
       if (ParseInto(renewal, response->payload) && !renewal.has_region_error() && !renewal.has_error()) {

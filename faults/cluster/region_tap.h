@@ -64,6 +64,8 @@ class RegionTap final : public Network, private Receiver {
   Instant turn_due() const { return turn_due_; }
   /// The longest TTL that a store has acknowledged to a heartbeat of the transaction; zero if there is none.
   Duration RenewedTtl(uint64_t start_timestamp) const;
+  /// How often a store has answered that it no longer remembers a transaction.
+  uint64_t forgotten_answers() const { return forgotten_answers_; }
 
   Endpoint self() const override { return inner_.self(); }
   void Send(Endpoint to, Channel channel, Bytes message) override;
@@ -90,6 +92,7 @@ class RegionTap final : public Network, private Receiver {
   std::function<NodeId()> first_hop_;
   Receiver* receiver_ = nullptr;
   uint64_t sent_ = 0;
+  uint64_t forgotten_answers_ = 0;
   // The marks of the latest requests of each kind.
   uint64_t last_unknown_ = 0;
   uint64_t last_not_raw_ = 0;

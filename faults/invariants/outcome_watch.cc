@@ -51,7 +51,8 @@ Duration OutcomeWatch::LongestCalm(Duration span) const {
 UnknownLaw::Sight OutcomeWatch::SightOf(ClientHost& node) const {
   return {.clock = node.runtime().clock.Now(),
           .left = cluster_.world().MessagesLeft(ProcessOf(node)) + node.tikv_requests(),
-          .waits = cluster_.world().MessagesWait(ProcessOf(node))};
+          .waits = cluster_.world().MessagesWait(ProcessOf(node)),
+          .forgotten = node.tap().forgotten_answers()};
 }
 
 UnknownLaw::Write OutcomeWatch::Begin(ClientHost& node, Duration timeout) const {

@@ -16,7 +16,7 @@ std::optional<UnknownLaw::Needless> UnknownLaw::OnUnknown(const Write& write, co
   if (ended.left == write.begun.left && !ended.waits) {
     return Needless{"unsent", fmt::format("after {:.3f} s, in which no message left its process", Seconds(took))};
   }
-  if (took < write.timeout) {
+  if (took < write.timeout && ended.forgotten == write.begun.forgotten) {
     return Needless{"early", fmt::format("after {:.3f} of {:.3f} s", Seconds(took), Seconds(write.timeout))};
   }
   return std::nullopt;

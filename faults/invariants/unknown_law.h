@@ -15,16 +15,17 @@ namespace orrery::faults {
 ///   unsent  no message had left the client's process since the write began, and none waits for a connection: it
 ///           certainly had no effect, and will have none
 ///   early   the client gave up before the write's deadline: asked again the stores would have told, for they remember
-///           a session for longer than a run lasts
+///           a session for longer than a run lasts, and none has answered that it has forgotten a transaction
 ///
 /// Whether a write may reach its deadline at all is RequestInvariant's question.
 class UnknownLaw {
  public:
   /// What the world shows of a client's process at one moment.
   struct Sight {
-    Instant clock;       ///< In the client's time.
-    uint64_t left = 0;   ///< How many messages may have left it: World::MessagesLeft.
-    bool waits = false;  ///< One may leave it yet: World::MessagesWait.
+    Instant clock;           ///< In the client's time.
+    uint64_t left = 0;       ///< How many messages may have left it: World::MessagesLeft.
+    bool waits = false;      ///< One may leave it yet: World::MessagesWait.
+    uint64_t forgotten = 0;  ///< RegionTap::forgotten_answers.
   };
   /// A write under way.
   struct Write {

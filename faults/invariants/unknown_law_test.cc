@@ -34,5 +34,14 @@ TEST_CASE("UnknownLaw: before the deadline there is no reason to give up") {
   CHECK(KindOf(UnknownLaw::OnUnknown(write, At(seconds(14), 8))) == "early");
 }
 
+TEST_CASE("UnknownLaw: a store that has forgotten the transaction is a reason, but only for that write") {
+  UnknownLaw::Write write{.process = kProcess, .timeout = kTimeout, .begun = At(seconds(10), 7)};
+  UnknownLaw::Sight told = At(seconds(11), 8);
+  told.forgotten = 1;
+  CHECK(KindOf(UnknownLaw::OnUnknown(write, told)).empty());
+  write.begun.forgotten = 1;
+  CHECK(KindOf(UnknownLaw::OnUnknown(write, told)) == "early");
+}
+
 }  // namespace
 }  // namespace orrery::faults

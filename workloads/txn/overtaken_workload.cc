@@ -19,9 +19,6 @@ constexpr double kEraseShare = 0.3;
 constexpr Duration kSuspensionMax = seconds(20);
 /// Suspended locks lie here, where they block no other workload.
 constexpr Keyspace kSuspendedKeyspace{kKeyspaceMax - 3};
-/// A store that no longer remembers a transaction answers "undetermined" for ever, and RegionCaller keeps asking.
-constexpr Duration kResendPatience = milliseconds(300);
-constexpr Duration kResumePatience = seconds(1);
 
 }  // namespace
 
@@ -88,9 +85,7 @@ Status OvertakenWorkload::Resend(Step& step) {
   }
   Status answered;
   for (const RequestCopy& copy : copies) {
-    const Duration patience = kResendPatience / static_cast<int64_t>(copies.size());
-    const Deadline soon = Deadline::After(step.client.runtime.clock.Now(), patience);
-    answered = copy(step.client.transactions->regions(), soon.Earlier(step.deadline));
+    answered = copy(step.client.transactions->regions(), step.deadline);
     if (answered.code() == StatusCode::kCorruption) break;
   }
   ORRERY_RETURN_IF_ERROR(answered);
@@ -117,8 +112,7 @@ Status OvertakenWorkload::Suspend(Step& step) {
 }
 
 Status OvertakenWorkload::Resume(Step& step, Suspended suspended) {
-  const Deadline soon = Deadline::After(step.client.runtime.clock.Now(), kResumePatience);
-  ProtocolClient protocol(step.client, suspended.keyspace, soon.Earlier(step.deadline), &copies_);
+  ProtocolClient protocol(step.client, suspended.keyspace, step.deadline, &copies_);
   ProtocolTransaction& txn = suspended.tracked.txn;
   Status prewritten;
   if (!txn.locked) {
@@ -131,7 +125,6 @@ Status OvertakenWorkload::Resume(Step& step, Suspended suspended) {
   if (txn.failure == TransactionFailure::kRolledBack) {
     ORRERY_PROBE(step.client.runtime.probes, "workload.overtaken.long_transaction_aborted");
   }
-  step.client.cannot_retry = true;  // Its records may be gone, so it stops asking before the operation's deadline.
   return outcome;
 }
 
