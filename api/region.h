@@ -18,6 +18,8 @@ inline constexpr RegionId kFirstRawRegion{2};
 inline constexpr RegionId kFirstTransactionalRegion{3};
 /// The placement driver gives out ids from here on.
 inline constexpr uint64_t kFirstFreeId = 1000;
+/// A region with more bytes is split in halves, unless `placement.split_bytes` is set.
+inline constexpr uint64_t kDefaultSplitBytes = uint64_t{512} << 20;
 
 /// Says which state of a region is meant. Both numbers only grow.
 struct RegionEpoch {

@@ -66,7 +66,7 @@ class ClusterView {
   PdConfig config_;
   PdPolicy policy_;
   bool may_merge_ = false;
-  uint64_t split_bytes_ = uint64_t{512} << 20;
+  uint64_t split_bytes_ = kDefaultSplitBytes;
   RegionActivity activity_;
   std::map<StoreId, StoreView> stores_;
   RegionMap<RegionReport> regions_;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "api/cluster_version.h"
+#include "api/region.h"
 #include "raft/region/options.h"
 #include "runtime/base/ids.h"
 #include "runtime/base/status.h"
@@ -88,7 +89,7 @@ struct PlacementConfig {
   /// Whether the placement driver moves replicas and leaders by itself.
   bool plans = true;
   /// A region with more bytes is split in halves. At least 64 KiB.
-  uint64_t split_bytes = uint64_t{512} << 20;
+  uint64_t split_bytes = kDefaultSplitBytes;
   /// How long old versions of transactional data are kept, at least. 1 s to 30 days.
   Duration versions_kept = minutes(10);
   /// As PdConfig's, for a new cluster; whole seconds count. 5 s to 1 h, and from there to 30 days.

@@ -46,12 +46,12 @@ class PdLeader final : public LeadershipListener {
   struct Facts {
     ClusterId cluster;
     uint32_t replicas = 3;
-    bool plans = true;                           ///< False: somebody else sees to replicas and leaders.
-    bool eager_start = true;                     ///< As in StoreOptions.
-    PdConfig config = {};                        ///< What a new cluster is founded with.
-    uint64_t split_bytes = uint64_t{512} << 20;  ///< As in PlacementConfig.
-    Duration load_window = seconds(10);          ///< As in StoreOptions.
-    bool moves_members = false;                  ///< A drain also takes the placement driver off a store.
+    bool plans = true;                          ///< False: somebody else sees to replicas and leaders.
+    bool eager_start = true;                    ///< As in StoreOptions.
+    PdConfig config = {};                       ///< What a new cluster is founded with.
+    uint64_t split_bytes = kDefaultSplitBytes;  ///< As in PlacementConfig.
+    Duration load_window = seconds(10);         ///< As in StoreOptions.
+    bool moves_members = false;                 ///< A drain also takes the placement driver off a store.
   };
 
   PdLeader(Runtime& runtime, const Facts& facts, StateOf state_of, ReadClocks read_clocks);

@@ -39,7 +39,7 @@ class Cluster {
     /// Whether the founders hold a placement driver. It founds the first regions once `replicas` stores are up.
     bool placement = false;
     uint32_t replicas = 3;
-    uint64_t split_bytes = uint64_t{512} << 20;
+    uint64_t split_bytes = kDefaultSplitBytes;
     /// Whether stores answer HTTP about themselves, at port 80.
     bool status_pages = false;
     /// Whether they serve TiKV's clients, at the ports of faults/cluster/sim_ports.h.
