@@ -19,9 +19,9 @@ RedisCommandTable AllRedisCommands() {
   table.Add(RedisSortedSetUnionCommands(), "sorted-set");
   table.Add(RedisBitCommands(), "bitmap");
   table.Add(RedisBitFieldCommands(), "bitmap");
-  table.Add(RedisRandomCommands().subspan(0, 1), "hash");
-  table.Add(RedisRandomCommands().subspan(1, 1), "set");
-  table.Add(RedisRandomCommands().subspan(2, 1), "sorted-set");
+  table.Add(RedisRandomHashCommands(), "hash");
+  table.Add(RedisRandomSetCommands(), "set");
+  table.Add(RedisRandomSortedSetCommands(), "sorted-set");
   table.Add(RedisSortCommands(), "generic");
   table.Add(RedisStreamCommands(), "stream");
   table.Add(RedisChannelCommands(), "pubsub");

@@ -54,17 +54,22 @@ Status Choose(RedisCall& call) {
   return Status::Ok();
 }
 
-/// The table of all commands gives each its group by its position.
-constexpr RedisCommand kCommands[] = {
-    {"hrandfield", -2, kRedisReads, Choose, 1, 1, 1},
-    {"srandmember", -2, kRedisReads, Choose, 1, 1, 1},
-    {"zrandmember", -2, kRedisReads, Choose, 1, 1, 1},
-};
+constexpr RedisCommand kRandomField[] = {{"hrandfield", -2, kRedisReads, Choose, 1, 1, 1}};
+constexpr RedisCommand kRandomMember[] = {{"srandmember", -2, kRedisReads, Choose, 1, 1, 1}};
+constexpr RedisCommand kRandomScoredMember[] = {{"zrandmember", -2, kRedisReads, Choose, 1, 1, 1}};
 
 }  // namespace
 
-std::span<const RedisCommand> RedisRandomCommands() {
-  return kCommands;
+std::span<const RedisCommand> RedisRandomHashCommands() {
+  return kRandomField;
+}
+
+std::span<const RedisCommand> RedisRandomSetCommands() {
+  return kRandomMember;
+}
+
+std::span<const RedisCommand> RedisRandomSortedSetCommands() {
+  return kRandomScoredMember;
 }
 
 }  // namespace orrery
