@@ -123,9 +123,8 @@ Subject SubjectOfEvent(const TimelineEvent& event) {
   return {.keys = FirstOf(event.keys, kSubjectKeysMax), .txns = FirstOf(event.txns, kSubjectTxnsMax)};
 }
 
-/// If the witness begins with a client's name: the keys that its unfinished operation has named, the latest first.
-std::vector<std::string> KeysOfWaitingClient(const Timeline& timeline) {
-  const std::string client = timeline.words.substr(0, timeline.words.find(' '));
+/// The keys that the client's unfinished operation has named, the latest first.
+std::vector<std::string> KeysOfWaitingClient(const Timeline& timeline, const std::string& client) {
   std::vector<std::string> keys;
   for (size_t i = timeline.violation.value_or(0); i-- > 0;) {
     const TimelineEvent& event = timeline.events[i];
@@ -142,9 +141,9 @@ Subject SubjectOfWitness(const Timeline& timeline, const Named& named) {
   const std::string words = timeline.words.substr(0, timeline.words.find("\nscenario "));
   for (const uint64_t region : NumbersAfter(words, "region ")) subject.regions.insert(region);
   for (const uint64_t store : StoresIn(words)) subject.lanes.insert("node" + std::to_string(store));
-  if (subject.keys.empty()) subject.keys = FirstOf(KeysOfWaitingClient(timeline), kSubjectKeysMax);
+  const std::string client = words.substr(0, words.find(' '));  // If the witness begins with a client's name.
+  if (subject.keys.empty()) subject.keys = FirstOf(KeysOfWaitingClient(timeline, client), kSubjectKeysMax);
   if (!subject.keys.empty() || !subject.txns.empty() || !subject.regions.empty()) return subject;
-  const std::string client = words.substr(0, words.find(' '));
   const auto is_its_operation = [&](const TimelineEvent& event) {
     return event.kind == "client" && event.lane == client;
   };
