@@ -86,7 +86,8 @@ class ProtocolClient {
                    Response& response);
   Status PrewritePiece(Prewriting& prewriting, const Route& route, std::span<const Bytes> keys);
   template <class Request, class Response>
-  Status AskToWrite(const Route& route, StoreMethod method, const Bytes& key, Request& request, Response& response);
+  Status AskToWrite(const Route& route, StoreMethod method, std::span<const Bytes> keys, Request& request,
+                    Response& response);
   /// After locks were in the way. `cleared`: none of their transactions is alive.
   Status AwaitLocks(const Result<bool>& cleared, Backoff& backoff);
 

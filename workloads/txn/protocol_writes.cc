@@ -19,6 +19,21 @@ Status Refuse(const kvrpcpb::KeyError& error, ProtocolTransaction& txn) {
   return refusal.status;
 }
 
+/// If a split has parted the keys since, every store refuses the copy, and that refusal ends it.
+template <class Response, class Request>
+RequestCopy CopyOf(Keyspace keyspace, StoreMethod method, std::span<const Bytes> keys, const Request& request) {
+  const auto [first, last] = std::ranges::minmax(keys);
+  return [place = PlaceOf(first, keyspace), last_row = TxnRow(last, keyspace), method, request](RegionCaller& regions,
+                                                                                                Deadline deadline) {
+    Request copy = request;
+    return regions.AtPlace(place, deadline, [&](const RegionCaller::Route& route) {
+      Response response;
+      const Status status = regions.Ask(route, method, copy, response, deadline);
+      return status.code() == StatusCode::kEpochNotMatch && !route->region.Contains(last_row) ? Status::Ok() : status;
+    });
+  };
+}
+
 /// For a commit that succeeded. A store that has forgotten it must say so, not that it failed.
 RequestCopy RepeatedCommit(Keyspace keyspace, const kvrpcpb::CommitRequest& request) {
   return [keyspace, request](RegionCaller& regions, Deadline deadline) -> Status {
@@ -80,14 +95,11 @@ struct ProtocolClient::Prewriting {
 };
 
 template <class Request, class Response>
-Status ProtocolClient::AskToWrite(const Route& route, StoreMethod method, const Bytes& key, Request& request,
+Status ProtocolClient::AskToWrite(const Route& route, StoreMethod method, std::span<const Bytes> keys, Request& request,
                                   Response& response) {
   SetKeyspace(keyspace_, *request.mutable_context());
   if (copies_ != nullptr && copies_->size() < kCopiesMax) {
-    copies_->emplace_back([keyspace = keyspace_, method, key, request](RegionCaller& regions, Deadline deadline) {
-      const ManualTransaction sender{.regions = regions, .keyspace = keyspace};
-      return sender.Send<Response>(method, key, request, deadline).status();
-    });
+    copies_->push_back(CopyOf<Response>(keyspace_, method, keys, request));
   }
   return regions_.Ask(route, method, request, response, deadline_);
 }
@@ -97,7 +109,7 @@ Status ProtocolClient::PrewritePiece(Prewriting& prewriting, const Route& route,
   while (prewriting.refusal.ok()) {
     kvrpcpb::PrewriteRequest request = prewriting.RequestFor(keys);
     kvrpcpb::PrewriteResponse response;
-    ORRERY_RETURN_IF_ERROR(AskToWrite(route, StoreMethod::kKvPrewrite, keys.front(), request, response));
+    ORRERY_RETURN_IF_ERROR(AskToWrite(route, StoreMethod::kKvPrewrite, keys, request, response));
     if (response.errors().empty()) return prewriting.Take(response);
     if (!response.errors(0).has_locked()) {
       if (prewriting.refusal.ok()) prewriting.refusal = Refuse(response.errors(0), prewriting.txn);
@@ -141,8 +153,8 @@ Status ProtocolClient::CommitPrimary(ProtocolTransaction& txn) {
     request.set_start_version(txn.start.value());
     request.set_commit_version(commit.value());
     kvrpcpb::CommitResponse response;
-    const auto ask = [&](const Route& route, std::span<const Bytes>) {
-      return AskToWrite(route, StoreMethod::kKvCommit, txn.primary(), request, response);
+    const auto ask = [&](const Route& route, std::span<const Bytes> primary) {
+      return AskToWrite(route, StoreMethod::kKvCommit, primary, request, response);
     };
     txn.may_commit = true;
     ORRERY_RETURN_IF_ERROR(regions_.ForEachRegion({txn.primary()}, ask, deadline_, keyspace_));
@@ -163,7 +175,7 @@ Status ProtocolClient::Unlock(ProtocolTransaction& txn) {
     request.set_commit_version(txn.commit.value());
     for (const Bytes& key : keys) request.add_keys(key);
     kvrpcpb::ResolveLockResponse response;
-    ORRERY_RETURN_IF_ERROR(AskToWrite(route, StoreMethod::kKvResolveLock, keys.front(), request, response));
+    ORRERY_RETURN_IF_ERROR(AskToWrite(route, StoreMethod::kKvResolveLock, keys, request, response));
     if (!response.has_error()) return Status::Ok();
     return Status(StatusCode::kCorruption, "transaction " + ToString(txn.start) +
                                                " cannot remove its locks: " + response.error().ShortDebugString());
