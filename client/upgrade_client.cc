@@ -34,6 +34,11 @@ bool IsPrepared(const UpgradeProcess& process) {
   return process.prepared_version >= kClusterVersion;
 }
 
+Status Unfinished(const Status& why) {
+  return Status(StatusCode::kUnknownOutcome,
+                "the finalization has begun and must be repeated: " + std::string(why.message()));
+}
+
 }  // namespace
 
 Status UpgradeStatus::CheckReady() const {
@@ -108,6 +113,8 @@ Status UpgradeClient::Finalize(Deadline deadline) {
     if (done) return Status::Ok();
     Status problem = status.ok() ? status->CheckReady() : status.status();
     if (!problem.ok() && !begun) return problem;
+    // A store was rolled back before it was prepared. Waiting does not change its program.
+    if (problem.code() == StatusCode::kVersionMismatch) return Unfinished(problem);
     if (problem.ok()) {
       begun = true;
       problem = Commit(*status, deadline);
@@ -115,10 +122,7 @@ Status UpgradeClient::Finalize(Deadline deadline) {
       if (problem.ok()) continue;
     }
     runtime_.scheduler.SleepUntil(deadline.Earlier(Deadline::After(runtime_.clock.Now(), kFinalizeRetry)).at());
-    if (deadline.PassedAt(runtime_.clock.Now())) {
-      return Status(StatusCode::kUnknownOutcome,
-                    "the finalization has begun and must be repeated: " + std::string(problem.message()));
-    }
+    if (deadline.PassedAt(runtime_.clock.Now())) return Unfinished(problem);
   }
 }
 

@@ -150,6 +150,29 @@ TEST_CASE("Upgrade: a rollback works until the finalization, which needs every s
   }
 }
 
+TEST_CASE("Upgrade: a finalization does not wait for a store that is rolled back in its middle") {
+  for (const bool placement : {true, false}) {
+    CAPTURE(placement);
+    OperatedCluster test({.placement = placement});
+    std::optional<Status> ended;
+    test.cluster.Begin({[&](KvClient&, AdminClient& admin) {
+      Runtime& runtime = test.cluster.world().RuntimeOf(NodeId(kClientNodeBit | 1));
+      PdClient pd(runtime, admin.rpc(), {StoreId(1), StoreId(2), StoreId(3)});
+      ended = UpgradeClient(runtime, admin, placement ? &pd : nullptr).Finalize(Deadline::Never());
+    }});
+    test.cluster.world().RunUntil([&] { return test.cluster.ProbeCount("server.version.preparing") > 0; }, seconds(10));
+    test.old = {3};
+    test.Restart(3);
+    test.Pass(seconds(30));
+    REQUIRE(ended.has_value());
+    CHECK(ended->code() == StatusCode::kUnknownOutcome);
+    CHECK(Mentions(*ended, "store 3 runs 0.1.0"));
+    test.old = {};
+    test.Restart(3);
+    CHECK(test.Finalize() == Status::Ok());
+  }
+}
+
 TEST_CASE("Upgrade: a finalized cluster prepares a store that joins, and refuses an old one") {
   OperatedCluster test({.stores = 4});
   REQUIRE(test.Finalize().ok());
