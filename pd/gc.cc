@@ -33,6 +33,10 @@ const ServiceSafePoint* LeastServiceSafePoint(const PdState& state, uint64_t now
   return least;
 }
 
+Timestamp SafePointForStores(Timestamp published) {
+  return published == Timestamp() ? published : published.Previous();
+}
+
 Result<PdCommand> DecideGcSafePoint(const PdState& state, Timestamp wanted, uint64_t now_ms) {
   const ServiceSafePoint* least = LeastServiceSafePoint(state, now_ms);
   const Timestamp allowed = least == nullptr ? wanted : std::min(wanted, least->safe_point);

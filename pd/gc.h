@@ -15,6 +15,10 @@ inline constexpr char kGcWorker[] = "gc_worker";
 /// Who holds garbage collection back most; nullptr if nobody does.
 const ServiceSafePoint* LeastServiceSafePoint(const PdState& state, uint64_t now_ms);
 
+/// What stores enforce for the `published` safe point. They end transactions that began at or before their own, so it
+/// is one less: a transaction that began exactly at a hold, and so at the published safe point, must go on.
+Timestamp SafePointForStores(Timestamp published);
+
 /// Raises the safe point to `wanted`, or as far as services allow. It never goes back: a smaller one changes nothing.
 Result<PdCommand> DecideGcSafePoint(const PdState& state, Timestamp wanted, uint64_t now_ms);
 

@@ -98,15 +98,17 @@ Result<GarbageOrders> TxnDriver::HearGarbage(const GarbageReport& report) {
     if (known != nullptr && known->region.epoch.version == state.version) {
       resolved_.Raise(known->region.begin, known->region.end, state.resolved);
     }
-    notice_.Enforce(std::min(state.resolved, State().gc_safe_point()));  // An earlier leader has given notice of it.
+    // An earlier leader has given notice of it.
+    notice_.Enforce(std::min(state.resolved, SafePointForStores(State().gc_safe_point())));
   }
   // Legal: without notice, clients only get a less specific error.
   const bool tikv_clients = parts_.tikv_clients && !parts_.runtime.probes.Buggify("server.garbage.no_notice", 0.9);
   RaiseSafePoint(tikv_clients);
   ORRERY_RETURN_IF_ERROR(Begin());
   const Instant now = parts_.runtime.clock.Now();
-  if (!tikv_clients) notice_.Enforce(State().gc_safe_point());
-  notice_.Publish(State().gc_safe_point(), now);
+  const Timestamp wanted = SafePointForStores(State().gc_safe_point());
+  if (!tikv_clients) notice_.Enforce(wanted);
+  notice_.Publish(wanted, now);
   const Timestamp safe = notice_.enforced();
   const Timestamp removable = std::max(removable_, std::min(safe, resolved_.Least()));
   if (removable > removable_ || removable == safe) progressed_ = now;

@@ -1,10 +1,13 @@
 #include "workloads/admin/safe_point_workload.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <iterator>
 
 #include "client/pd_client.h"
 #include "client/region_error.h"
+#include "client/transaction.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
@@ -68,6 +71,7 @@ Status SafePointWorkload::Acquire(Step& step) {
   // Each hold has a name of its own, so a late copy of a request cannot affect the next one.
   Hold hold{.service = ServicePrefix() + std::to_string(step.number()),
             .at = late ? TimestampBefore(now, age) : now,
+            .was_issued = !late,
             .ttl = ttl,
             .drop_at = step.client.runtime.clock.Now() + Duration(step.draw.Between(0, kHoldDurationMax.count())),
             .copies = LateCopies(step.client)};
@@ -131,12 +135,36 @@ Status SafePointWorkload::ReadHeld(Step& step, const Hold& hold) {
   if (read.ok() && hold.at < TimestampBefore(began, step.client.retention)) {
     ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.read_beyond_retention");
   }
-  if (read.code() != StatusCode::kInvalidArgument) return read;
+  if (read.code() == StatusCode::kInvalidArgument) return ExcuseIfExpired(step, hold, "read", read);
+  return read.ok() && hold.was_issued ? LockHeld(step, hold) : read;
+}
+
+Status SafePointWorkload::LockHeld(Step& step, const Hold& hold) {
+  const ManualTransaction txn{
+      .regions = step.client.transactions->regions(), .start = hold.at, .primary = PrivateKey(step, 0)};
+  const Status locked = txn.Lock(txn.primary, step.deadline);
+  if (locked.code() == StatusCode::kConflict || locked.code() == StatusCode::kUnknownOutcome) {
+    const Status refusal = step.client.Explain(RefusalCause::kTooOld, {StatusCode::kConflict, locked.ToString()});
+    return ExcuseIfExpired(step, hold, "lock", refusal);
+  }
+  ORRERY_RETURN_IF_ERROR(locked);
+  if (hold.at == safe_point_) ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.locked_at_safe_point");
+  kvrpcpb::PessimisticRollbackRequest unlock;
+  unlock.add_keys(txn.primary);
+  unlock.set_start_version(txn.start.value());
+  unlock.set_for_update_ts(txn.start.value());
+  return txn
+      .Send<kvrpcpb::PessimisticRollbackResponse>(StoreMethod::kKvPessimisticRollback, txn.primary, unlock,
+                                                  step.deadline)
+      .status();
+}
+
+Status SafePointWorkload::ExcuseIfExpired(Step& step, const Hold& hold, std::string_view what, Status refusal) {
   ORRERY_ASSIGN_OR_RETURN(const Timestamp now, FreshTimestamp(step));
   ORRERY_RETURN_IF_ERROR(
       Require(PhysicalMs(now) >= hold.valid_until_ms,
-              "a read under the unexpired hold " + hold.service + " was refused: " + read.ToString()));
-  return read;
+              fmt::format("a {} under the unexpired hold {} was refused: {}", what, hold.service, refusal.ToString())));
+  return refusal;
 }
 
 Status SafePointWorkload::Advance(Step& step) {

@@ -21,7 +21,7 @@ class SafePointWorkload final : public LedgerWorkload {
  public:
   static constexpr std::string_view kName = "safe-points";
   static constexpr std::string_view kLaw =
-      "a held snapshot stays readable; the safe point never passes a hold, never goes back, and advances afterwards";
+      "a held transaction can read and lock; the safe point never passes a hold, never goes back, and advances later";
 
   explicit SafePointWorkload(const WorkloadOptions& options) : LedgerWorkload(options), holds_(options.clients) {}
 
@@ -40,6 +40,7 @@ class SafePointWorkload final : public LedgerWorkload {
   struct Hold {
     std::string service;
     Timestamp at;
+    bool was_issued = false;  ///< The placement driver gave `at` to this client, so no other transaction began there.
     seconds ttl{0};
     uint64_t valid_until_ms = 0;  ///< It has not expired while timestamps are below this.
     Instant drop_at;              ///< By its client's clock.
@@ -58,6 +59,10 @@ class SafePointWorkload final : public LedgerWorkload {
   Status Renew(Step& step, Hold& hold);
   Status Drop(Step& step);
   Status ReadHeld(Step& step, const Hold& hold);
+  /// Locks and unlocks a key of its own for a transaction that began at the hold.
+  Status LockHeld(Step& step, const Hold& hold);
+  /// Returns `refusal`, or a violation if the hold has not expired. `what` names the refused request.
+  static Status ExcuseIfExpired(Step& step, const Hold& hold, std::string_view what, Status refusal);
   Status Advance(Step& step);
   /// Checks the state that `fetch` returns against the holds and the safe points acknowledged before.
   Status Observe(Step& step, FunctionRef<Result<GcClient::State>()> fetch);

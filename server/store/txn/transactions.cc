@@ -1,6 +1,7 @@
 #include "server/store/txn/transactions.h"
 
 #include "api/pd_admin_api.h"
+#include "pd/gc.h"
 #include "runtime/base/metrics.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/runtime.h"
@@ -33,7 +34,7 @@ Transactions::Transactions(const Parts& parts) {
     parts.leaders.UseTimestamps(std::bind_front(&PdClient::GetTimestamp, parts.pd));
     parts.leaders.UseSafePoints([pd = parts.pd](Deadline deadline) -> Result<Timestamp> {
       ORRERY_ASSIGN_OR_RETURN(const GcOverview gc, pd->Call<GcOverview>(PdAdminMethod::kGc, Bytes(), deadline));
-      return gc.safe_point;
+      return SafePointForStores(gc.safe_point);
     });
     service.get_timestamp = std::bind_front(&txn::Leaders::TakeTimestamp, &parts.leaders);
   }

@@ -271,6 +271,32 @@ TEST_CASE("Garbage collection: a service can hold the last hour of a new cluster
   });
 }
 
+TEST_CASE("Garbage collection: a hold at the start of a transaction protects it, also under a new leader") {
+  GcCluster gc;
+  Timestamp start;
+  const auto held = [&](GcClient& client) {
+    ManualTransaction txn = client.Begin(0, "k");
+    txn.start = start;
+    return txn;
+  };
+  gc.Run([&](GcClient& client) {
+    start = client.Now();
+    const ServiceOrder hold{.service = "long", .safe_point = start, .lifetime_ms = kGcHourMs};
+    REQUIRE(client.pd.Ask(PdAdminMethod::kServiceSafePoint, EncodePd(hold), client.Soon()).ok());
+    client.Prewrite(held(client), {"k"});
+    client.Sleep(kGcCycle);
+    CHECK(client.Overview().safe_point == start);
+    CHECK(client.State(0, "k") == "L");
+    CHECK(client.Blockers().empty());
+  });
+  for (const uint64_t store : {1, 2, 3}) gc.cluster.Crash(StoreId(store));
+  for (const uint64_t store : {1, 2, 3}) gc.cluster.Boot(StoreId(store));
+  gc.Run([&](GcClient& client) {
+    client.Prewrite(held(client), {"l"});
+    client.Commit(held(client));
+  });
+}
+
 TEST_CASE("Garbage collection: a long history is read about once") {
   constexpr uint64_t kVersions = 12'000;
   GcCluster gc(minutes(5));
