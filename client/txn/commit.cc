@@ -24,6 +24,10 @@ constexpr TunableSize kChunkKeysMax("size.client.commit_keys", RegionCaller::kRe
 constexpr TunableSize kChunkBytesMax("size.client.commit_bytes", RegionCaller::kRequestBytesMax);
 constexpr TunableDuration kBehindPatience("timeout.client.background_commit", seconds(20), milliseconds(1));
 
+Status UnknownBecauseOf(const Status& why) {
+  return why.code() == StatusCode::kUnknownOutcome ? why : Status(StatusCode::kUnknownOutcome, why.ToString());
+}
+
 Status CommitKeys(RegionCaller& regions, const CommitPlan& plan, Timestamp commit, std::vector<Bytes> keys,
                   Deadline deadline) {
   const auto ask = [&](const RegionCaller::Route& route, std::span<const Bytes> piece) -> Status {
@@ -357,7 +361,7 @@ Status Commit::GiveUp(const Status& why, Deadline deadline) {
   const bool undecided = (async_ || tried_one_phase_) && !fell_back_ && failure_ == TransactionFailure::kNone;
   if (undecided && asked_ && (blocked_.empty() || !Disown(blocked_, deadline))) {
     ORRERY_PROBE(parts_.runtime.probes, "client.txn.prewrite_unanswered");
-    return Status(StatusCode::kUnknownOutcome, why.ToString());
+    return UnknownBecauseOf(why);
   }
   if (asked_ || !plan_->locked.empty()) {
     const bool begun = parts_.behind.TrySpawn(
@@ -432,7 +436,7 @@ Result<Timestamp> Commit::CommitPrimary(Deadline deadline) {
     CommitBehind(parts_, plan_, committed, std::move(rest));
     return committed;
   }
-  if (maybe_done) return Status(StatusCode::kUnknownOutcome, status.ToString());
+  if (maybe_done) return UnknownBecauseOf(status);
   fell_back_ = true;  // No commit was sent, or it was refused for good.
   return GiveUp(status, deadline);
 }
