@@ -242,9 +242,11 @@ int RunSession(const SessionOptions& options, const std::function<Status(Session
   if (!real.ok()) return Complain(real.status());
   Result<std::unique_ptr<RealProcess>> process = RealProcess::Create(*real);
   if (!process.ok()) return Complain(process.status());
-  const Status status =
-      (*process)->RunFiber([&](Runtime& runtime) { return RunBody(runtime, *cluster, options, body); });
+  Status status = (*process)->RunFiber([&](Runtime& runtime) { return RunBody(runtime, *cluster, options, body); });
   const bool is_stopped = status.code() == StatusCode::kCancelled && (*process)->stop_requested();
+  if (is_stopped && options.writes) {
+    status = Status(StatusCode::kUnknownOutcome, "stopped by request; a write that was under way may take effect");
+  }
   const int code = status.ok() || (is_stopped && options.runs_until_stopped) ? kExitOk : Explain(status, **process);
   // Its end waits for name lookups under way, however long the name servers are silent.
   DestroyWithin(kEndPatience, std::move(process).value());

@@ -205,6 +205,14 @@ CLI::App* AddCommand(CLI::App& kv, const Arguments& arguments, Action& action, c
   return command;
 }
 
+template <class Function>
+CLI::App* AddWrite(CLI::App& kv, const Arguments& arguments, Action& action, const char* name, const char* help,
+                   Function function) {
+  return AddCommand(kv, arguments, action, name, help, function)->preparse_callback([arguments](size_t) {
+    arguments->session.writes = true;
+  });
+}
+
 void AddRangeOptions(CLI::App& command, KvArguments& arguments) {
   command.add_option("--start", arguments.start, "First key");
   command.add_option("--end", arguments.end, "End key (exclusive)");
@@ -252,10 +260,10 @@ void AddLoadOptions(CLI::App& command, LoadOptions& load) {
 }
 
 void AddLoadCommand(CLI::App& kv, const Arguments& arguments, Action& action) {
-  CLI::App* load = AddCommand(kv, arguments, action, "load", "Write every record of a file",
-                              [](Session& session, const KvArguments& a) {
-                                return a.ingests ? IngestFile(session, a.load, a.ingest) : LoadFile(session, a.load);
-                              });
+  CLI::App* load = AddWrite(kv, arguments, action, "load", "Write every record of a file",
+                            [](Session& session, const KvArguments& a) {
+                              return a.ingests ? IngestFile(session, a.load, a.ingest) : LoadFile(session, a.load);
+                            });
   AddLoadOptions(*load, arguments->load);
   CLI::Option* ingest =
       load->add_flag("--ingest", arguments->ingests,
@@ -279,7 +287,7 @@ void AddKeyCommands(CLI::App& kv, const Arguments& arguments, Action& action) {
   CLI::App* ttl = AddCommand(kv, arguments, action, "ttl", "Print a key's remaining TTL in seconds", Ttl);
   ttl->add_option("key", arguments->key)->required();
 
-  CLI::App* put = AddCommand(kv, arguments, action, "put", "Set a key", Put);
+  CLI::App* put = AddWrite(kv, arguments, action, "put", "Set a key", Put);
   put->add_option("key", arguments->key)->required();
   CLI::Option* value = put->add_option("value", arguments->value);
   CLI::Option* file = put->add_option("--file", arguments->file, "Read the value from this file, verbatim");
@@ -289,7 +297,7 @@ void AddKeyCommands(CLI::App& kv, const Arguments& arguments, Action& action) {
   });
   AddTtlOption(*put, *arguments);
 
-  CLI::App* del = AddCommand(kv, arguments, action, "del", "Remove a key", [](Session& session, const KvArguments& a) {
+  CLI::App* del = AddWrite(kv, arguments, action, "del", "Remove a key", [](Session& session, const KvArguments& a) {
     return session.kv.Delete(a.key, session.deadline());
   });
   del->add_option("key", arguments->key)->required();
@@ -303,7 +311,7 @@ void AddRangeCommands(CLI::App& kv, const Arguments& arguments, Action& action) 
                               "Print the XOR of the CRCs of all pairs; does not detect swapped values", Checksum),
                   *arguments);
 
-  CLI::App* remove = AddCommand(kv, arguments, action, "delete-range", "Remove all keys of a range", DeleteRange);
+  CLI::App* remove = AddWrite(kv, arguments, action, "delete-range", "Remove all keys of a range", DeleteRange);
   AddRangeOptions(*remove, *arguments);
   remove->add_flag("--all", arguments->all, "Remove every key")->excludes("--start", "--end", "--prefix");
   remove->parse_complete_callback([arguments] {
@@ -320,7 +328,7 @@ void AddKvCommands(CLI::App& app, Action& action) {
   const auto arguments = std::make_shared<KvArguments>();
 
   AddKeyCommands(*kv, arguments, action);
-  CLI::App* cas = AddCommand(*kv, arguments, action, "cas", "Set a key if it holds an expected value", Swap);
+  CLI::App* cas = AddWrite(*kv, arguments, action, "cas", "Set a key if it holds an expected value", Swap);
   cas->add_option("key", arguments->key)->required();
   CLI::Option* value = cas->add_option("value", arguments->value, "New value");
   CLI::Option* remove = cas->add_flag("--remove", arguments->remove, "Remove it instead of setting it");
@@ -344,8 +352,8 @@ void AddKvCommands(CLI::App& app, Action& action) {
   AddLoadOptions(*AddCommand(*kv, arguments, action, "verify", "Read every record of a file back and compare",
                              [](Session& session, const KvArguments& a) { return VerifyFile(session, a.load); }),
                  arguments->load);
-  AddCommand(*kv, arguments, action, "shell", "Read commands from standard input",
-             [](Session& session, const KvArguments&) { return RunShell(session); });
+  AddWrite(*kv, arguments, action, "shell", "Read commands from standard input",
+           [](Session& session, const KvArguments&) { return RunShell(session); });
 }
 
 }  // namespace orrery::cli

@@ -81,6 +81,11 @@ def leaves(*words):
     return [leaf for name in names for leaf in leaves(*words, name)]
 
 
+def catches(pid, number):
+    with open(f"/proc/{pid}/status", encoding="ascii") as status:
+        return int(re.search(r"SigCgt:\s*(\w+)", status.read()).group(1), 16) >> (number - 1) & 1
+
+
 class Patience(Cluster):
     def setUp(self):
         super().setUp()
@@ -209,6 +214,19 @@ class Patience(Cluster):
             client.send_signal(signal.SIGINT)
             client.communicate(timeout=PATIENCE_SECONDS)  # It would wait for ever.
 
+    def test_an_interrupted_write_has_an_unknown_outcome(self):
+        self.boot()
+        self.kill(2)
+        self.kill(3)
+        reads = {"kv get", "kv ttl", "kv scan", "kv checksum", "kv verify"}
+        clients = {name: self.spawn(*name.split(), *self.commands[name], "-c", self.config, "--timeout", 3600,
+                                    stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True) for name in leaves("kv")}
+        for name, client in clients.items():
+            self.await_true(lambda pid=client.pid: catches(pid, signal.SIGTERM), f"{name} has no signal handler")
+            client.send_signal(signal.SIGTERM)
+            client.wait(PATIENCE_SECONDS)
+            self.assertEqual(client.returncode, UNAVAILABLE if name in reads else UNKNOWN, f"{name}: {client.communicate()[1]}")
+
     def test_a_shell_that_was_silent_for_long(self):
         self.boot()
 
@@ -224,6 +242,7 @@ class PlacementPatience(Patience):
     placement = True
     test_no_command_is_forgotten = test_one_hanging_store_delays_nobody = test_a_load_ends_when_the_quorum_is_lost = None
     test_signals_end_who_waits_for_input = test_a_shell_that_was_silent_for_long = None
+    test_an_interrupted_write_has_an_unknown_outcome = None
 
     def setUp(self):
         super().setUp()
