@@ -28,6 +28,8 @@ namespace {
 
 constexpr Duration kIdleCheckpointEvery = seconds(1);
 constexpr Duration kWatchHoldRaisedEvery = minutes(1);
+/// A timeout that is noticed this late means that the process was suspended, and says nothing about the cluster.
+constexpr Duration kWatchPausedAfter = seconds(1);
 constexpr size_t kWatchOutputBytes = size_t{256} << 10;
 
 struct WatchArguments {
@@ -98,7 +100,9 @@ class Watcher {
     });
     watchpb::Event told;
     while (!feed.has_ended()) {
-      Result<FeedBatch> batch = feed.Next(session_.deadline());
+      const Deadline deadline = session_.deadline();
+      Result<FeedBatch> batch = feed.Next(deadline);
+      if (batch.code() == StatusCode::kTimeout && Now() > deadline.at() + kWatchPausedAfter) continue;
       ORRERY_RETURN_IF_ERROR(WithAdvice(batch.status()));
       for (FeedEvent& event : batch->events) {
         if (ToWatchEvent(options.scope, event, told)) output_ += WatchLine(told);

@@ -115,6 +115,17 @@ class Watching(FeedCase):
             watcher.send_signal(number)
             self.assertEqual((watcher.wait(120), bool(self.lines(f"{name}.errors"))), (code, code != 0), name)
 
+    def test_a_watcher_goes_on_after_it_was_suspended_for_longer_than_its_timeout(self):
+        cluster = self.cluster_of(1)
+        watcher = self.background("events", ORRERY, "watch", "--redis", 0, "--timeout", 5, "-c", cluster.config)
+        self.until("it follows", lambda: self.lines("events"))
+        watcher.send_signal(signal.SIGSTOP)
+        time.sleep(7)
+        cluster.redis(1, ["SET late 1"])
+        watcher.send_signal(signal.SIGCONT)
+        self.until("it ends or goes on", lambda: watcher.poll() is not None or any("late" in line for line in self.lines("events")))
+        self.assertIsNone(watcher.poll(), self.lines("events.errors"))
+
     def test_a_hold_is_renewed_while_nobody_reads_the_output(self):
         cluster = self.cluster_of(1)
         cluster.redis(1, [["SET", key, "x" * 8000] for key in range(40)])
