@@ -95,7 +95,7 @@ struct RealOptions {
   LogOptions log;
   NetworkOptions network;
   TlsOptions tls;
-  /// SIGTERM and SIGINT ask the node to stop; a second one ends the process at once with status 130 or 143.
+  /// SIGTERM and SIGINT ask the node to stop; one more, over a second later, ends the process with 130 or 143.
   bool handle_signals = false;
   /// Key of Runtime::random; taken from the operating system when absent.
   std::optional<uint64_t> random_key;

@@ -310,6 +310,12 @@ class Dev(Case):
         dev.terminate()
         self.assertEqual(dev.wait(harness.PATIENCE_SECONDS), 0)
 
+    def test_a_signal_to_its_process_group_is_a_clean_end(self):
+        for number in (signal.SIGINT, signal.SIGTERM):  # As Ctrl-C and `kill %1` send them.
+            dev, _ = self.start_dev()
+            os.killpg(dev.pid, number)
+            self.assertEqual(dev.wait(harness.PATIENCE_SECONDS), 0)
+
     def test_second_one(self):
         dev, _ = self.start_dev()
         with harness.timed("a second `orrery dev` is refused, twice", 10):
