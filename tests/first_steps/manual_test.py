@@ -7,6 +7,7 @@ import sys
 import tempfile
 import unittest
 
+from clusters import DevCluster
 from common import ROOT, Failure, capture, must
 from manual import pages, tutorial
 
@@ -112,6 +113,15 @@ class Tutorials(unittest.TestCase):
         self.assertIn("x safety/oversold (new), id 3f23518f", said)
         self.assertRegex(said, r'(?s)a seat has two owners.*commit +key "ticket/.*commit +key "ticket/')
         self.assertRegex(outputs["night --run tuesday --out tuesday --seeds 4"][0], r"gone.*3f23518f|3f23518f.*gone")
+
+    def test_the_retries_of_the_command_line(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="orrery_retries_")))
+        script = "\n".join(shell_blocks("use/retries.md", "The command line"))
+        environment = {"PATH": f"{BUILD.resolve()}:{os.environ['PATH']}"}
+        with DevCluster(folder / "orrery-dev", 1, BUILD / "orrery"):
+            first, second = (must(["bash", "-c", script], "the page's commands", cwd=folder, env=environment) for _ in range(2))
+        owner = re.search(r"the owner is (\S+), and I am \1\n", first)[1]
+        self.assertRegex(second, f"the owner is {owner}, and I am (?!{owner}\n)")
 
     def test_the_first_programs_are_those_that_the_tests_of_clients_run(self):
         shown = dict(pages.blocks((ROOT / "docs" / "use" / "first-program.md").read_text(), "python", "go", "rust"))
