@@ -123,7 +123,7 @@ class Watching(FeedCase):
         time.sleep(7)
         cluster.redis(1, ["SET late 1"])
         watcher.send_signal(signal.SIGCONT)
-        self.until("it ends or goes on", lambda: watcher.poll() is not None or any("late" in line for line in self.lines("events")))
+        self.until("it ends or goes on", lambda: watcher.poll() is not None or "late" in "".join(self.lines("events")))
         self.assertIsNone(watcher.poll(), self.lines("events.errors"))
 
     def test_a_hold_is_renewed_while_nobody_reads_the_output(self):
