@@ -83,11 +83,12 @@ class ChangeIndex {
   /// Ascending. Does bounded work, and narrows the area as ReadChanges does. Requires: Covers(area).
   std::vector<ChangeHint> Find(ChangeArea& area) const;
   void ForgetUpTo(Timestamp commit);
+  /// Frees it, and returns its bytes to the budget. A Seed under way ends without effect.
+  void Drop();
 
  private:
   void Note(ChangeHint hint);
   void EndQuiet();
-  void Drop();
 
   std::shared_ptr<ChangeBudget> budget_;  ///< Null: nobody follows.
   KeySpan keys_;

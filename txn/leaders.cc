@@ -257,6 +257,7 @@ void Leaders::OnLeadershipEnds(RegionId region) {
   const auto ended = led_.extract(region);
   ORRERY_ASSERT(!ended.empty());
   ended.mapped()->leadership = nullptr;
+  ended.mapped()->changes.Drop();  // Whoever still holds the leadership must not keep the budget of the others.
   std::erase(new_, ended.mapped());
   safe_point_learned_.NotifyAll();
 }

@@ -47,8 +47,7 @@ size_t CheckBackups(const Inspection& at) {
   return backups->region_requests_.count() + static_cast<size_t>(std::ranges::count_if(pins.held_, is_open));
 }
 
-/// `turns`: how many may still hold a leadership that has ended.
-void CheckFeeds(const Inspection& at, size_t turns) {
+void CheckFeeds(const Inspection& at) {
   const std::optional<FeedService>& feeds = at.layers.services.feeds_;
   if (!feeds) return;
   size_t indexes = 0;
@@ -58,7 +57,7 @@ void CheckFeeds(const Inspection& at, size_t turns) {
     bytes += led->changes.bytes_;
   }
   at.rules.Held("change-indexes", indexes, feeds->sweeper_.running() ? 1 : 0);
-  at.rules.Held("change-index-bytes", feeds->index_budget_->bytes - bytes, turns + feeds->requests_.count());
+  at.rules.HeldExactly("change-index-bytes", feeds->index_budget_->bytes, bytes);
 }
 
 /// Not even a restart forgets a revocation that the store has confirmed.
@@ -118,9 +117,8 @@ void CheckServices(const Inspection& at) {
 }
 
 void CheckLedRegions(const Inspection& at) {
-  const std::optional<GarbageCollector>& collector = at.layers.services.transactions_.garbage_;
   at.rules.About(at.store);
-  CheckFeeds(at, CountTransactionalWork(at) + (collector && !WaitsIn(collector->loop_, "next round") ? 1 : 0));
+  CheckFeeds(at);
   CheckRawWrites(at, CheckBackups(at));
 }
 
