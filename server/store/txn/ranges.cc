@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
@@ -11,6 +13,7 @@ namespace orrery {
 namespace {
 
 constexpr Duration kPause = milliseconds(20);
+constexpr Duration kPortionPatience = seconds(1);
 
 Status CheckRange(const std::string& start, const std::string& end) {
   if (end.empty() || start <= end) return Status::Ok();
@@ -19,8 +22,13 @@ Status CheckRange(const std::string& start, const std::string& end) {
 
 }  // namespace
 
+/// A portion that has begun may outlast `deadline`. Otherwise requests whose time is spent on reading remove nothing,
+/// however often they are repeated.
 Result<bool> TxnService::RemoveSomeRows(RegionId region, const Range& range, Deadline deadline) {
-  return txn::RemoveSomeRows(leaders_, region, range.begin, range.end, serves_feeds_ && serves_feeds_(), deadline);
+  const Instant now = runtime_.clock.Now();
+  if (deadline.PassedAt(now)) return Status(StatusCode::kTimeout, "the range is not empty yet");
+  return txn::RemoveSomeRows(leaders_, region, range.begin, range.end, serves_feeds_ && serves_feeds_(),
+                             std::max(deadline, Deadline::After(now, kPortionPatience)));
 }
 
 /// In one region.
