@@ -5,12 +5,14 @@
 #include <algorithm>
 #include <memory>
 
+#include "api/cluster_version.h"
 #include "client/feed/change_feed.h"
 #include "client/feed/version_hold.h"
 #include "client/transaction.h"
 #include "client/txn/region_caller.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "server/node/store_services.h"
 
 namespace orrery::faults {
 namespace {
@@ -29,6 +31,16 @@ std::vector<LedRegion> AllLedRegions(SimCluster& cluster) {
     if (layers) std::ranges::copy(LedRegionsOf(*layers), std::back_inserter(all));
   }
   return all;
+}
+
+/// After a finalization that was not completed, only the prepared stores serve feeds. None can follow all keys then.
+bool IsPartlyPrepared(SimCluster& cluster) {
+  const auto refuses_feeds = [&cluster](StoreId store) {
+    Node* const node = cluster.world().NodeOf(NodeIdOf(store));
+    const std::optional<NodeLayers> layers = node == nullptr ? std::nullopt : LayersOf(*node);
+    return layers && layers->services.gate().prepared_version() < kFeedClusterVersion;
+  };
+  return cluster.shape().mixed_releases && std::ranges::any_of(cluster.stores(), refuses_feeds);
 }
 
 /// Stores with lists that redeliver read its receipts every second, so such a region is not idle.
@@ -82,6 +94,7 @@ RestComplaint SleepRecord::AtCheckpoint(const std::map<RegionId, Region>& region
 }
 
 std::optional<Failure> CheckRest(SimCluster& cluster, const std::function<bool()>& is_broken) {
+  if (IsPartlyPrepared(cluster)) return std::nullopt;
   sim::World& world = cluster.world();
   const auto following = std::make_shared<Following>();
   cluster.RunOnOperator("rest", [following](ClientHost& host) {
