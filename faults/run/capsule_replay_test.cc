@@ -13,6 +13,7 @@
 #include "faults/run/replay_verdict.h"
 #include "faults/run/signature.h"
 #include "faults/run/simulation.h"
+#include "faults/scenario/run_features.h"
 #include "faults/scenario/scenario.h"
 
 namespace orrery::faults {
@@ -217,7 +218,9 @@ TEST_CASE("Capsule: a fault that does not fit any more is stale, named, and not 
 }
 
 TEST_CASE("Capsule: a latency by name that nothing was sent under is stale, and the others change the run") {
-  Recorded recorded = Record(Small(), 8);
+  Scenario faultless = Small();
+  faultless.faults.clear();  // Otherwise the stores may be down during the slots below.
+  Recorded recorded = Record(faultless, 8);
   // Whoever leads sends messages all the time: some of these slots are used.
   auto& latencies = recorded.capsule.choices.latencies;
   for (const std::string_view way : {"node1>node2", "node2>node1", "node2>node3", "node3>node1"}) {
@@ -241,6 +244,10 @@ TEST_CASE("Capsule: a latency by name that nothing was sent under is stale, and 
 
 TEST_CASE("Capsule: an anchored fault comes when its anchor is reached, whatever the time") {
   Recorded recorded = Record(Small(), 9);
+  // These would add restarts of their own.
+  for (const std::string_view site : {kCrashesInStart, kCrashesAtRareOperations}) {
+    recorded.capsule.choices.buggify_sites[std::string(site)] = false;
+  }
   FaultEntry kill;
   kill.id = "kill#1";
   kill.kind = FaultKind::kKill;

@@ -1,5 +1,6 @@
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <string>
 
 #include "faults/run/simulation.h"
@@ -9,14 +10,14 @@ namespace orrery::faults {
 namespace {
 
 /// Three stores and registers of this size, with more of the scenario behind.
-SimulationReport RunRegisters(uint32_t value_bytes, const std::string& more = "") {
+SimulationReport RunRegisters(uint32_t value_bytes, const std::string& more = "", uint64_t seed = 5) {
   const Result<Scenario> scenario = ParseScenario(
       "title = \"x\"\n[cluster]\nplacement = true\nrandom_knobs = false\n[run]\nsafety_seconds = 4\n[[workload]]\n"
       "name = \"register\"\nvalue_bytes = " +
           std::to_string(value_bytes) + "\n" + more,
       "s.toml");
   REQUIRE_MESSAGE(scenario.ok(), scenario.status().ToString());
-  sim::ChoiceOptions choices{.seed = 5};
+  sim::ChoiceOptions choices{.seed = seed};
   choices.calm.fill(true);
   SimulationReport report = RunSimulation(*scenario, {.choices = choices});
   REQUIRE_MESSAGE(report.outcome == "ok", report.words);
@@ -35,10 +36,15 @@ TEST_CASE("CostMeter: bytes and memory follow the size of the values") {
 
 TEST_CASE("CostMeter: a store that lacks one region's messages for a whole run has a backlog") {
   const std::string fault = "[[fault]]\nkind = \"drop_region\"\nevery_seconds = 0.1\nlasts_seconds = 100\ntimes = 3\n";
-  const SimulationReport report = RunRegisters(16, fault);
-  CHECK(report.plans.at("drop_region") == 3);
-  CHECK(report.faults.at("lost_message") > 10);
-  CHECK(report.costs.at("unapplied_entries_max") > 2 * RunRegisters(16).costs.at("unapplied_entries_max"));
+  // A seed may draw only idle regions, or take the busy one's quorum away, so that nothing is left to apply.
+  uint64_t backlog = 0;
+  for (uint64_t seed = 1; seed <= 6; ++seed) {
+    const SimulationReport report = RunRegisters(16, fault, seed);
+    CHECK(report.plans.at("drop_region") == 3);
+    CHECK(report.faults.at("lost_message") > 10);
+    backlog = std::max(backlog, report.costs.at("unapplied_entries_max"));
+  }
+  CHECK(backlog > 5 * RunRegisters(16).costs.at("unapplied_entries_max"));
 }
 
 }  // namespace

@@ -319,9 +319,12 @@ class Command(PageTest):
         return done.stdout + done.stderr
 
     def test_a_failing_seed_and_its_capsule_show_the_same_run(self):
-        source = ["--scenario", ROOT / "workloads/scenarios/canary.toml", "--seed", 7]
-        self.assertEqual(self.simulator("view", *source).splitlines()[-1], "canary-7.html")
-        self.show(folder / "canary-7.html")
+        # Every seed of the canary fails, but some end with a store that notices its damage, and not with a violation.
+        sources = (["--scenario", str(ROOT / "workloads/scenarios/canary.toml"), "--seed", str(seed)] for seed in range(1, 20))
+        source = next(words for words in sources
+                      if subprocess.run([SIMULATOR, "run", *words], cwd=folder, capture_output=True).returncode == 10)
+        self.assertEqual(self.simulator("view", *source).splitlines()[-1], f"canary-{source[-1]}.html")
+        self.show(folder / f"canary-{source[-1]}.html")
         violation = browser.text('#rows [aria-selected="true"]')
         self.assertIn(browser.text("#words"), self.simulator("run", *source, "--capsule", "it's lost.capsule", code=10))
         self.assertIn(browser.text("#outcome"), violation)
