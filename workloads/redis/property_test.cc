@@ -92,6 +92,28 @@ StoredRows LastingRowsOf(const StoredRows& rows, uint64_t horizon_ms) {
   return lasting;
 }
 
+/// The sweeper rewrites the record of a hash whose field has expired by `now_ms`, after which the rest may last.
+void EraseSweptHashes(const StoredRows& before, uint64_t now_ms, StoredRows& after) {
+  for (const auto& [place, value] : before) {
+    const std::optional<RedisPlaceParts> parts = ParseRedisPlace(place);
+    if (parts && parts->rest.empty() && DecodeRedisRecord(value).value().first_field_ms() <= now_ms) after.erase(place);
+  }
+}
+
+/// The rows that only one side has, or has with that value.
+std::string DescribeChanges(const StoredRows& before, const StoredRows& after) {
+  std::string words;
+  const auto add_missing = [&words](const StoredRows& from, const StoredRows& in, const char* side) {
+    for (const auto& [place, value] : from) {
+      if (const auto found = in.find(place); found != in.end() && found->second == value) continue;
+      words += side + Printable(place) + " = " + Printable(value) + "\n";
+    }
+  };
+  add_missing(before, after, "before: ");
+  add_missing(after, before, "after: ");
+  return words;
+}
+
 uint64_t NowMs(const RedisRig& rig) {
   return std::stoull(ConnectAs(rig, "root").visit.Ask({"TIME"}, rig.After()).value().parts.at(0).text) * 1000;
 }
@@ -172,17 +194,19 @@ bool RunStep(const RedisRig& rig, const Bytes& name, bool damaged, Random& rando
     if (random.Chance(0.4)) Refill(rig, word, grammar);
     if (damaged && word.size() == 2 && word.ends_with('1')) Damage(rig, word, random);
   }
-  const auto lasting_rows = [&] { return LastingRowsOf(CheckedRows(rig), now_ms + kLongerThanAStepMs); };
-  const StoredRows before = damaged ? StoredRows() : lasting_rows();
+  const StoredRows before = damaged ? StoredRows() : CheckedRows(rig);
   const bool as_reader = HasUsers(rig) && random.Chance(0.2);
   const RedisAnswer answer = Exchange(rig, words, as_reader ? "reader" : "root", !as_reader && random.Chance(0.3));
   const bool failed = answer.kind == RedisAnswer::Kind::kError;
   if (damaged) return !failed && !as_reader;
   CHECK_MESSAGE((answer.text.find("CORRUPTION") == Bytes::npos && !answer.text.starts_with("ERR invalid record")),
                 answer.text);
-  const bool unchanged = lasting_rows() == before;
+  StoredRows after = CheckedRows(rig);
+  EraseSweptHashes(before, NowMs(rig) + 1000, after);  // NowMs has whole seconds.
+  const uint64_t horizon_ms = now_ms + kLongerThanAStepMs;
+  const std::string changes = DescribeChanges(LastingRowsOf(before, horizon_ms), LastingRowsOf(after, horizon_ms));
   const bool writes = (rig.service.shared().commands.Find(ToLower(name))->flags & kRedisWrites) != 0;
-  if (failed || as_reader || !writes) CHECK(unchanged);
+  if (failed || as_reader || !writes) CHECK(changes == "");
   return !failed && !as_reader;
 }
 
