@@ -297,6 +297,22 @@ TEST_CASE("Garbage collection: a hold at the start of a transaction protects it,
   });
 }
 
+TEST_CASE("Range deletion: a request whose time ends while it reads still removes a portion") {
+  GcCluster gc(minutes(10));
+  REQUIRE(gc.cluster.Finalize().ok());  // Deletions then take a timestamp, for change feeds.
+  gc.Run([](GcClient& client) {
+    client.PutTwice(0, "k");
+    kvrpcpb::DeleteRangeRequest request;
+    request.set_start_key("k");
+    request.set_end_key("l");
+    const ManualTransaction sender = client.Begin(0, "");
+    const Deadline at_once = Deadline::After(client.cluster.Now(), microseconds(10));
+    CHECK_FALSE(sender.Send<kvrpcpb::DeleteRangeResponse>(StoreMethod::kKvDeleteRange, "k", request, at_once).ok());
+    client.Sleep(seconds(1));
+    CHECK(client.State(0, "k") == "0");
+  });
+}
+
 TEST_CASE("Garbage collection: a long history is read about once") {
   constexpr uint64_t kVersions = 12'000;
   GcCluster gc(minutes(5));
