@@ -140,7 +140,9 @@ def main():
     shutil.rmtree(LAB, ignore_errors=True)
     LAB.mkdir(parents=True)
     big, small = LAB / "big.toml", LAB / "small.toml"
-    report, code = fails("run", "--scenario", "canary", "--seed", 5, "--capsule", big)
+    # Other damage needs hundreds of writes, which no shrinker can remove.
+    runs = (fails("run", "--scenario", "canary", "--seed", seed, "--capsule", big) for seed in range(1, 20))
+    report, code = next((report, code) for report, code in runs if "000001.jnl is damaged" in report["words"])
 
     # An interrupt leaves what there is; the second start goes on, and what comes out does not depend on it.
     first = subprocess.Popen([SIMULATOR, "shrink", big, "--out", small], stdout=subprocess.DEVNULL,
