@@ -329,7 +329,7 @@ void CollectAllGarbage(RoutingClient& client) {
     release.set_barrier_id(name);
     client.AskPd("/pdpb.PD/DeleteGCBarrier", {release.SerializeAsString()});
   }
-  client.Sleep(seconds(3));  // Some timestamps were ahead.
+  client.Sleep(seconds(3));               // Some timestamps were ahead.
   const uint64_t old = client.Now() - 1;  // Stores still serve the timestamp just before the safe point.
   pdpb::UpdateGCSafePointRequest advance;
   advance.set_safe_point(client.Now());
