@@ -14,7 +14,7 @@ bool IsAnyCounted(const std::map<std::string, uint64_t>& counts, const std::vect
   return std::any_of(names.begin(), names.end(), [&](std::string_view name) { return IsCounted(counts, name); });
 }
 
-bool UsedFeature(const SeedResult& result, const Feature& feature) {
+bool UsedFeature(const SeedResult& result, const MatrixFeature& feature) {
   if (IsAnyCounted(result.acknowledged_by_workload, feature.workloads)) return true;
   return result.probes_during_faults && IsAnyCounted(*result.probes_during_faults, feature.probes);
 }

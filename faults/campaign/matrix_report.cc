@@ -9,7 +9,7 @@
 namespace orrery::faults {
 namespace {
 
-bool IsMeasured(const Feature& feature) {
+bool IsMeasured(const MatrixFeature& feature) {
   return !feature.probes.empty() || !feature.workloads.empty();
 }
 
@@ -115,7 +115,8 @@ std::string MatrixText(const FeatureMatrix& matrix) {
 std::string MatrixHtml(const FeatureMatrix& matrix) {
   const MatrixTables& tables = matrix.tables();
   std::string text = "<table class=\"matrix\">\n<tr><td>runs with both</td>";
-  for (const Feature& feature : tables.features) text += fmt::format("<th><span>{}</span></th>", Escape(feature.name));
+  for (const MatrixFeature& feature : tables.features)
+    text += fmt::format("<th><span>{}</span></th>", Escape(feature.name));
   for (size_t fault = 0; fault < tables.faults.size(); ++fault) {
     text += fmt::format("</tr>\n<tr><th>{}</th>", Escape(tables.faults[fault]));
     for (size_t feature = 0; feature < tables.features.size(); ++feature) {

@@ -9,7 +9,7 @@ namespace orrery::faults {
 namespace {
 
 // Name only probes that prove the feature ran. A rare probe undercounts; a loose one hides an empty cell.
-std::vector<Feature> ClientFeatures() {
+std::vector<MatrixFeature> ClientFeatures() {
   return {
       {.name = "raw", .workloads = {"register", "set", "counter", "batch"}},
       {.name = "ttl", .probes = {"server.raw.sweeps"}},
@@ -60,7 +60,7 @@ std::vector<Feature> ClientFeatures() {
   };
 }
 
-std::vector<Feature> ClusterFeatures() {
+std::vector<MatrixFeature> ClusterFeatures() {
   return {
       {.name = "splits", .probes = {"region.split.applied"}},
       {.name = "merges", .probes = {"region.merge.absorbed"}},
@@ -86,9 +86,9 @@ std::vector<Feature> ClusterFeatures() {
   };
 }
 
-std::vector<Feature> FeatureTable() {
-  std::vector<Feature> features = ClientFeatures();
-  for (Feature& feature : ClusterFeatures()) features.push_back(std::move(feature));
+std::vector<MatrixFeature> FeatureTable() {
+  std::vector<MatrixFeature> features = ClientFeatures();
+  for (MatrixFeature& feature : ClusterFeatures()) features.push_back(std::move(feature));
   return features;
 }
 
@@ -116,7 +116,7 @@ std::vector<ImpossibleCell> ImpossibleCellTable() {
                                                     "journal-checkpoint",
                                                     "apply-portions",
                                                     "encryption"};
-  for (const Feature& feature : FeatureTable()) {
+  for (const MatrixFeature& feature : FeatureTable()) {
     if (std::ranges::count(kWithoutPlacement, feature.name) > 0) continue;
     for (const std::string_view fault : {"plan:replace_store", "plan:readd_store"}) {
       cells.push_back({.feature = feature.name,

@@ -8,7 +8,7 @@ namespace orrery::faults {
 
 /// A part of the product, and the evidence that a run used it. Any one probe or workload is enough. A feature without
 /// either is reported as not measured.
-struct Feature {
+struct MatrixFeature {
   std::string_view name;
   std::vector<std::string_view> probes;     ///< Hit before the faults were healed.
   std::vector<std::string_view> workloads;  ///< Had an operation acknowledged, at any time of the run.
@@ -27,7 +27,7 @@ inline constexpr std::string_view kPlanPrefix = "plan:";
 
 /// The axes of the matrix of features against faults.
 struct MatrixTables {
-  std::vector<Feature> features;
+  std::vector<MatrixFeature> features;
   std::vector<std::string> faults;  ///< A key of a report's `faults`, or kPlanPrefix and a key of its `plans`.
   std::vector<ImpossibleCell> impossible;
 };

@@ -94,7 +94,7 @@ TEST_CASE("Matrix: every probe and workload of the feature table exists in the s
   const std::set<std::string> existing = ExistingNames();
   std::set<std::string_view> workloads;
   for (const WorkloadInfo& info : AllWorkloads()) workloads.insert(info.name);
-  for (const Feature& feature : ProjectMatrixTables().features) {
+  for (const MatrixFeature& feature : ProjectMatrixTables().features) {
     for (const std::string_view probe : feature.probes) {
       CHECK_MESSAGE(existing.contains("probe " + std::string(probe)), std::string(probe));
     }
@@ -107,7 +107,7 @@ TEST_CASE("Matrix: every probe and workload of the feature table exists in the s
 TEST_CASE("Matrix: every stated reason names a cell") {
   const MatrixTables& tables = ProjectMatrixTables();
   std::set<std::string_view> features = {kEveryFeature};
-  for (const Feature& feature : tables.features) CHECK(features.insert(feature.name).second);
+  for (const MatrixFeature& feature : tables.features) CHECK(features.insert(feature.name).second);
   for (const ImpossibleCell& cell : tables.impossible) {
     CHECK(features.contains(cell.feature));
     CHECK(std::count(tables.faults.begin(), tables.faults.end(), cell.fault) == 1);
