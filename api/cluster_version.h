@@ -2,6 +2,8 @@
 
 #include <cstdint>
 
+#include "runtime/base/assert.h"
+
 /// A cluster's version says which formats its processes may store and send (docs/operate/upgrades.md). It only rises,
 /// and only once every process supports the new one. Gate what is proposed or sent on it, never what is applied:
 /// replicas with equal logs must stay equal.
@@ -9,10 +11,49 @@ namespace orrery {
 
 /// Release 00001bd, and every cluster that was never finalized.
 inline constexpr uint32_t kFirstClusterVersion = 1;
-/// The highest that this program supports. Version 2 adds the placement driver's records ClusterVersion and PdPolicy,
-/// and region merges. Version 3 adds Redis strings in pages, sparse lists, indexes of ranks, the keys of etcd's
-/// API, and raw column families. Version 4 adds the records Timeline and KeyspaceLife, the regions' marks of
-/// deleted keyspaces, and reports of several regions in one request.
+/// The highest version that this program supports.
 inline constexpr uint32_t kClusterVersion = 4;
+
+/// A behaviour that needs a minimum cluster version. The enumerators' numbers are never stored or sent.
+enum class Feature : uint8_t {
+  kUsers,               ///< The placement driver stores users and roles.
+  kMerges,              ///< Regions can be merged.
+  kPdPolicy,            ///< The placement driver stores the settings for merges and load.
+  kFences,              ///< Regions can be fenced, which restores need.
+  kLoggedRefusals,      ///< A raw write that a full disk refuses is logged as refused.
+  kEtcd,                ///< The placement driver stores the keys and leases of etcd's API.
+  kFeeds,               ///< Range deletions leave the marks that change feeds need.
+  kRawFamilies,         ///< Raw keys have the column families `lock` and `write`.
+  kRedisLayouts,        ///< Redis keys may have paged strings, sparse lists, indexes of ranks and expiring fields.
+  kHistories,           ///< Eras and the lives of keyspaces are recorded, and deleted keyspaces refuse writes.
+  kRegionBatches,       ///< A store reports several regions in one request.
+  kRedisReplyParts,     ///< The reply to a forwarded Redis command may be sent in parts.
+  kUnloggedSafePoints,  ///< Every leader learns the safe point before it accepts a lock, so regions need not log it.
+};
+
+/// Returns the first cluster version that has `feature`. A released feature never changes its version.
+constexpr uint32_t FirstVersionWith(Feature feature) {
+  switch (feature) {
+    case Feature::kUsers:
+    case Feature::kMerges:
+    case Feature::kPdPolicy:
+    case Feature::kFences:
+    case Feature::kLoggedRefusals: return 2;
+    case Feature::kEtcd:
+    case Feature::kFeeds:
+    case Feature::kRawFamilies:
+    case Feature::kRedisLayouts: return 3;
+    case Feature::kHistories:
+    case Feature::kRegionBatches:
+    case Feature::kRedisReplyParts:
+    case Feature::kUnloggedSafePoints: return 4;
+  }
+  ORRERY_UNREACHABLE("a feature has no cluster version");
+}
+
+/// Returns whether the cluster version `version` has `feature`.
+constexpr bool Has(uint32_t version, Feature feature) {
+  return version >= FirstVersionWith(feature);
+}
 
 }  // namespace orrery

@@ -4,9 +4,6 @@
 
 namespace orrery {
 
-/// The first cluster version whose placement driver stores keys and leases of etcd's API.
-inline constexpr uint32_t kEtcdClusterVersion = 3;
-
 /// Where revisions go on after a break in the cluster's history, at `ms` since 1970. No cluster makes a revision every
 /// microsecond, so no client has seen this one.
 constexpr int64_t EtcdRevisionAt(uint64_t ms) {

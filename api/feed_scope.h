@@ -15,9 +15,6 @@ class Scope;
 /// Which keys a change feed follows, and where it stands. Nothing here suspends.
 namespace orrery {
 
-/// The first cluster version whose range deletions leave the marks that feeds need.
-inline constexpr uint32_t kFeedClusterVersion = 3;
-
 struct FeedScope {
   std::optional<Keyspace> keyspace = Keyspace();  ///< Absent: all transactional keys of the cluster.
   std::optional<uint32_t> redis_database = {};    ///< Set: the rows of its Redis keys, in the default keyspace.

@@ -13,14 +13,11 @@
 /// here suspends.
 namespace orrery {
 
-/// The first cluster version that records eras and the lives of keyspaces, and refuses writes to deleted keyspaces.
-inline constexpr uint32_t kHistoryClusterVersion = 4;
-
 /// Whatever outlives a request and refers to a state of the cluster keeps one of these, and passes it to CheckMoment
 /// (client/history_witness.h) before it relies on that state again.
 struct Moment {
   Timestamp at = {};  ///< Zero: no moment. Every cluster contains that.
-  /// The leadership of the placement driver during which the state was read. Zero below kHistoryClusterVersion.
+  /// The leadership of the placement driver during which the state was read. Zero without Feature::kHistories.
   uint64_t era = 0;
   Keyspace keyspace = {};  ///< The moment is also lost when this keyspace is deleted.
 
@@ -39,7 +36,7 @@ struct MomentVerdict {
 struct KeyspaceLife {
   uint32_t id = 0;
   std::string name;
-  Timestamp created = {};  ///< Zero: below kHistoryClusterVersion.
+  Timestamp created = {};  ///< Zero: it was created without Feature::kHistories.
   Timestamp deleted = {};  ///< Zero: it still exists.
 
   bool Includes(Timestamp at) const { return created <= at && (deleted == Timestamp() || at < deleted); }

@@ -10,9 +10,6 @@
 /// here suspends.
 namespace orrery {
 
-/// The first cluster version whose stores know the additional byte.
-inline constexpr uint32_t kRawFamilyClusterVersion = 3;
-
 /// Stored: never renumber.
 enum class RawFamily : char { kDefault = 0, kLock = 'l', kWrite = 'w' };
 

@@ -42,7 +42,7 @@ Status EraseRawKeys(KvClient& kv, bool has_families, FunctionRef<Deadline()> nex
   ORRERY_RETURN_IF_ERROR(kv.DeleteRangeInSteps("", std::nullopt, next_deadline));
   for (const RawFamily family : {RawFamily::kLock, RawFamily::kWrite}) {
     Status erased = kv.DeleteRangeInSteps("", std::nullopt, next_deadline, RawFamilyName(family));
-    // Stores refuse these families below kRawFamilyClusterVersion, so they hold nothing then.
+    // Stores refuse these families without Feature::kRawFamilies, so they hold nothing then.
     if (has_families || erased.code() != StatusCode::kInvalidArgument) ORRERY_RETURN_IF_ERROR(erased);
   }
   return Status::Ok();

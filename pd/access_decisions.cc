@@ -218,7 +218,7 @@ Result<accesspb::Snapshot> AccessSnapshotOf(const PdState& state) {
 
 Result<PdCommand> DecideAccess(const PdState& state, const accesspb::ChangeRequest& request,
                                accesspb::ChangeResponse& response) {
-  if (state.version() == kFirstClusterVersion) {
+  if (!Has(state.version(), Feature::kUsers)) {
     return Status(StatusCode::kVersionMismatch,
                   "users and roles need cluster version 2: run `orrery ctl upgrade finalize` first");
   }

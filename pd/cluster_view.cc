@@ -16,7 +16,7 @@ void ClusterView::Learn(const PdState& state) {
   replicas_ = state.cluster().replicas;
   config_ = state.config();
   policy_ = state.policy();
-  may_merge_ = state.version() > kFirstClusterVersion;
+  may_merge_ = Has(state.version(), Feature::kMerges);
   for (const auto& [id, record] : state.stores()) {
     StoreView& store = stores_[id];
     if (store.record.life != record.life) store = StoreView{.report = {.life = record.life}};

@@ -62,7 +62,7 @@ Result<PdCommand> DecideKeyspace(const PdState& state, const std::string& name, 
   // The greatest number ends ranges of the one before it.
   if (id >= kKeyspaceMax) return Status(StatusCode::kConflict, "there are no more numbers for keyspaces");
   PdCommand command{.decided_on = state.decided_at(), .records = {KeyspaceRecord{.name = name, .id = id}}};
-  if (state.version() >= kHistoryClusterVersion) {
+  if (Has(state.version(), Feature::kHistories)) {
     command.records.emplace_back(KeyspaceLife{.id = id, .name = name, .created = now});
   }
   // Stores tell by the number of records that their copy is outdated.
@@ -84,7 +84,7 @@ Result<PdCommand> DecideKeyspaceDeletion(const PdState& state, const std::string
                   "there is no keyspace " + Printable(name) + " with the number " + std::to_string(id));
   }
   command.records.emplace_back(KeyspaceRecord{.name = DeletionName(id), .id = id});
-  if (state.version() >= kHistoryClusterVersion) {
+  if (Has(state.version(), Feature::kHistories)) {
     KeyspaceLife life = LifeOf(state, name, id);
     life.deleted = std::max(now, life.created.Next());
     command.records.emplace_back(std::move(life));

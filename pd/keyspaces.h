@@ -15,7 +15,7 @@ bool IsKeyspaceDeleted(const PdState& state, uint32_t id);
 /// The keyspaces that exist, and those that were deleted after `since`.
 KeyspaceLives KeyspaceLivesSince(const PdState& state, Timestamp since);
 
-// Both decisions record `now` as the time of the change, from kHistoryClusterVersion on.
+// Both decisions record `now` as the time of the change if the cluster has Feature::kHistories.
 
 /// The keyspace gets the next unused number, or `least_id` if that is larger. kInvalidArgument: the name.
 /// kAlreadyExists. kConflict: no number is left.

@@ -108,7 +108,7 @@ Result<PdCommand> DecideSettings(const PdState& state, const std::map<std::strin
   command.records.insert(command.records.end(), replicas.records.begin(), replicas.records.end());
   if (values.policy == state.policy()) return command;
   ORRERY_RETURN_IF_ERROR(values.policy.Validate());
-  if (state.version() == kFirstClusterVersion) {
+  if (!Has(state.version(), Feature::kPdPolicy)) {
     return Status(StatusCode::kConflict, "the settings for merges and load need cluster version 2: see ctl upgrade");
   }
   command.records.emplace_back(values.policy);

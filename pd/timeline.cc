@@ -33,7 +33,7 @@ bool ContainsMoment(const PdState& state, const Moment& moment) {
 PdCommand DecideEra(const PdState& state, const Era& era, uint64_t floor_ms) {
   ORRERY_ASSERT(era.id != 0);
   PdCommand command{.decided_on = state.decided_at(), .records = {}};
-  if (state.version() < kHistoryClusterVersion) return command;
+  if (!Has(state.version(), Feature::kHistories)) return command;
   Timeline timeline = state.timeline();
   timeline.founded_ms = FoundedMs(state);
   if (timeline.eras.empty() || timeline.eras.back().id != era.id) timeline.eras.push_back(era);
@@ -46,7 +46,7 @@ PdCommand DecideEra(const PdState& state, const Era& era, uint64_t floor_ms) {
 uint64_t ColdStartMs(const PdState& state, uint64_t wall_ms, Duration uptime) {
   const auto uptime_ms = static_cast<uint64_t>(uptime / milliseconds(1));
   const bool is_cold = wall_ms >= AskedAtMs(state.timestamps_below_ms()) + uptime_ms;
-  return is_cold && state.version() >= kHistoryClusterVersion ? wall_ms : 0;
+  return is_cold && Has(state.version(), Feature::kHistories) ? wall_ms : 0;
 }
 
 }  // namespace orrery

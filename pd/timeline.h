@@ -17,11 +17,11 @@ inline constexpr size_t kErasMax = 512;
 bool ContainsMoment(const PdState& state, const Moment& moment);
 
 /// Appends `era`, and raises the floor of etcd's revisions to `floor_ms`. Decides nothing if both are done already, or
-/// below kHistoryClusterVersion.
+/// without Feature::kHistories.
 PdCommand DecideEra(const PdState& state, const Era& era, uint64_t floor_ms);
 
 /// For a process that begins to lead: `wall_ms` if nobody has led since that process started, and otherwise 0. The
-/// cluster was down then, and its directories may have been put back. Always 0 below kHistoryClusterVersion.
+/// cluster was down then, and its directories may have been put back. Always 0 without Feature::kHistories.
 uint64_t ColdStartMs(const PdState& state, uint64_t wall_ms, Duration uptime);
 
 }  // namespace orrery

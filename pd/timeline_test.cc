@@ -10,7 +10,7 @@ namespace {
 
 /// A placement driver whose decisions are applied at once, through bytes, as the log holds them.
 struct TimelineScene {
-  explicit TimelineScene(uint32_t version = kHistoryClusterVersion) {
+  explicit TimelineScene(uint32_t version = FirstVersionWith(Feature::kHistories)) {
     Do(PdCommand{.decided_on = state.decided_at(), .records = {ClusterVersion{version}, TimestampsBelow{13'000}}});
   }
   void Do(const Result<PdCommand>& decided) {
@@ -61,7 +61,7 @@ TEST_CASE("Timeline: a moment without an era is refused only if it is older than
 }
 
 TEST_CASE("Timeline: an era is recorded once, only from cluster version 4 on, and the oldest are forgotten") {
-  TimelineScene earlier(kHistoryClusterVersion - 1);
+  TimelineScene earlier(FirstVersionWith(Feature::kHistories) - 1);
   CHECK(DecideEra(earlier.state, {.id = 1}, 5).records.empty());
   CHECK(ColdStartMs(earlier.state, 20'000, seconds(1)) == 0);
   TimelineScene scene;

@@ -252,12 +252,12 @@ Result<std::vector<StoreId>> Cluster::ImportAccess(ByteView exported) {
   return access.Sync(policy.revision(), stores, Deadline::After(runtime_.clock.Now(), kAccessSyncPatience)).unreached;
 }
 
-Status Cluster::CheckUpgraded(uint32_t needed) {
+Status Cluster::CheckUpgraded(Feature needed) {
   AdminClient admin(runtime_, rpc_, kv_);
   ORRERY_ASSIGN_OR_RETURN(const UpgradeStatus status, UpgradeClient(runtime_, admin, pd_).Show(Soon()));
-  if (status.version >= needed) return Status::Ok();
+  if (Has(status.version, needed)) return Status::Ok();
   return {StatusCode::kVersionMismatch,
-          fmt::format("this needs cluster version {}: run `orrery ctl upgrade finalize`", needed)};
+          fmt::format("this needs cluster version {}: run `orrery ctl upgrade finalize`", FirstVersionWith(needed))};
 }
 
 }  // namespace orrery::backup

@@ -3,6 +3,7 @@
 #include <map>
 #include <vector>
 
+#include "api/cluster_version.h"
 #include "api/fence.h"
 #include "api/moment.h"
 #include "api/proto/backuppb.pb.h"
@@ -14,9 +15,6 @@ class KvClient;
 }
 
 namespace orrery::backup {
-
-/// The first cluster version that allows fences, which restores need.
-inline constexpr uint32_t kFenceClusterVersion = 2;
 
 /// All rows of a cluster, or of one keyspace; only raw ones unless `transactional`. In key order.
 std::vector<KeySpan> ScopeOf(std::optional<Keyspace> keyspace, bool transactional);
@@ -81,8 +79,8 @@ class Cluster {
   Result<Bytes> ExportAccess();
   /// As AccessClient::Import, then has the stores fetch the result. Returns those not reached. Requires: pd().
   Result<std::vector<StoreId>> ImportAccess(ByteView exported);
-  /// kVersionMismatch unless the cluster's version is at least `needed`.
-  Status CheckUpgraded(uint32_t needed = kFenceClusterVersion);
+  /// kVersionMismatch unless the cluster's version has `needed`.
+  Status CheckUpgraded(Feature needed = Feature::kFences);
   /// Not zero, and unlike any other that this or another process draws.
   uint64_t NewId() { return ids_.NextU64() | 1; }
 

@@ -9,11 +9,11 @@ namespace orrery::backup {
 Result<std::map<Bytes, Bytes>> ExportEtcdKeys(Cluster& cluster);
 
 /// Makes the next revision larger than any that the clients of a lost cluster have seen. Does nothing without a
-/// placement driver, or below kHistoryClusterVersion.
+/// placement driver, or without Feature::kHistories.
 Status SkipEtcdRevisions(Cluster& cluster);
 
 /// Puts them, in several revisions; it may be repeated. kNoSpace if the cluster's own keys leave no room.
-/// Requires: cluster.pd(), and kEtcdClusterVersion.
+/// Requires: cluster.pd(), and Feature::kEtcd.
 Status ImportEtcdKeys(Cluster& cluster, const std::map<Bytes, Bytes>& keys);
 
 }  // namespace orrery::backup

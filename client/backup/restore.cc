@@ -4,7 +4,6 @@
 
 #include "api/access_denied.h"
 #include "api/backup_rows.h"
-#include "api/etcd_version.h"
 #include "api/limits.h"
 #include "api/pd_admin_api.h"
 #include "api/raw_family.h"
@@ -42,7 +41,7 @@ class Restoration {
 
   Result<RestoreReport> Run() {
     ORRERY_RETURN_IF_ERROR(CheckFits());
-    ORRERY_RETURN_IF_ERROR(cluster_.CheckUpgraded(RestoresEtcdKeys() ? kEtcdClusterVersion : kFenceClusterVersion));
+    ORRERY_RETURN_IF_ERROR(cluster_.CheckUpgraded(RestoresEtcdKeys() ? Feature::kEtcd : Feature::kFences));
     ORRERY_RETURN_IF_ERROR(witness_.Confirm(cluster_.Soon()));
     ORRERY_ASSIGN_OR_RETURN(const std::optional<Fence> unfinished, FindUnfinished());
     report_.resumed = unfinished.has_value();

@@ -38,7 +38,7 @@ bool IsPartlyPrepared(SimCluster& cluster) {
   const auto refuses_feeds = [&cluster](StoreId store) {
     Node* const node = cluster.world().NodeOf(NodeIdOf(store));
     const std::optional<NodeLayers> layers = node == nullptr ? std::nullopt : LayersOf(*node);
-    return layers && layers->services.gate().prepared_version() < kFeedClusterVersion;
+    return layers && !Has(layers->services.gate().prepared_version(), Feature::kFeeds);
   };
   return cluster.shape().mixed_releases && std::ranges::any_of(cluster.stores(), refuses_feeds);
 }

@@ -5,7 +5,7 @@
 
 #include "pd/etcd/etcd_history.h"
 
-/// What the placement driver's log and rows hold for etcd's API, from kEtcdClusterVersion on. Numbers are varints
+/// What the placement driver's log and rows hold for etcd's API (Feature::kEtcd). Numbers are varints
 /// unless noted; the rows stand beside those of pd/records.h.
 ///
 ///   head    := sequence revision compacted swept

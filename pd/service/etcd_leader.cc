@@ -169,7 +169,7 @@ Result<Bytes> EtcdLeader::Evaluate(const Request& request, EtcdDraft& draft, Etc
 
 Status EtcdLeader::Execute(const etcdcallpb::Call& call, EtcdDraft& draft, EtcdLessor& lessor,
                            etcdcallpb::Reply& reply) const {
-  if (machine_of_().state().version() < kEtcdClusterVersion && IsEtcdWrite(call)) return EtcdNeedsUpgrade();
+  if (!Has(machine_of_().state().version(), Feature::kEtcd) && IsEtcdWrite(call)) return EtcdNeedsUpgrade();
   if (call.has_range() || call.has_put() || call.has_delete_range() || call.has_txn()) {
     return ExecuteOnEtcdKeys(call, draft, reply);
   }

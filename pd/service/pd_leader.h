@@ -105,7 +105,7 @@ class PdLeader final : public LeadershipListener {
   /// Linearizable, as the next. kTimeout.
   Result<MomentVerdict> JudgeMoment(const Moment& moment, Deadline deadline);
   Result<KeyspaceLives> ListKeyspaceLives(Timestamp since) const;
-  /// etcd's next revision follows from the present time. Does nothing below kHistoryClusterVersion. kTimeout.
+  /// etcd's next revision follows from the present time. Does nothing without Feature::kHistories. kTimeout.
   Status SkipRevisions(Deadline deadline);
 
   Result<StoreOrders> Hear(const StoreReport& report);

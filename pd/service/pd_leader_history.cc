@@ -26,7 +26,7 @@ Result<MomentVerdict> PdLeader::JudgeMoment(const Moment& moment, Deadline deadl
     ORRERY_ASSIGN_OR_RETURN(const Timestamp now, Timestamps(1, deadline));
     const PdState& state = state_of_();
     const std::vector<Era>& eras = state.timeline().eras;
-    const bool has_eras = state.version() >= kHistoryClusterVersion;
+    const bool has_eras = Has(state.version(), Feature::kHistories);
     if (has_eras && (eras.empty() || eras.back().id != era_.id)) {
       ORRERY_RETURN_IF_ERROR(RecordEra());
       continue;

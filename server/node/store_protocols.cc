@@ -110,9 +110,12 @@ Status StoreProtocols::ServeRedisClients() {
             const KeyLimits& limits = data_.traffic().limits();
             return !limits.empty() && limits.Has(RowKey(KeyMode::kTransactional, Keyspace(), place));
           },
-      .has_version_3 = [this] { return services_.gate().prepared_version() >= 3 && !config_.redis_simple_layout; },
+      .has_version_3 =
+          [this] {
+            return Has(services_.gate().prepared_version(), Feature::kRedisLayouts) && !config_.redis_simple_layout;
+          },
       .has_feed = [this] { return services_.serves_feeds(); },
-      .has_reply_parts = [this] { return services_.gate().prepared_version() >= 4; },
+      .has_reply_parts = [this] { return Has(services_.gate().prepared_version(), Feature::kRedisReplyParts); },
       .knows_version = [this] { return services_.gate().knows_version(); },
       .refuses_cluster = config_.redis_standalone,
       .spreads_slots = config_.redis_spread_slots,

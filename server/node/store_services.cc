@@ -239,7 +239,7 @@ Transactions::Parts StoreServices::MakeTransactionParts(RegionsStarted) {
           .drivers = hint ? hint->members : std::vector<StoreId>(),
           .versions_kept = config_.placement.versions_kept,
           .versions = cleanup_.versions(),
-          .logs_safe_points = [this] { return gate_.prepared_version() < kUnloggedSafePointClusterVersion; },
+          .logs_safe_points = [this] { return !Has(gate_.prepared_version(), Feature::kUnloggedSafePoints); },
           .lacks_space = [this] { return space_.IsAnyShort(); },
           .tikv_clients = config_.doors.contains(kPdDoor) || config_.doors.contains(kPdV2Door),
           .metrics = &metrics_,
@@ -260,12 +260,12 @@ void StoreServices::ServeBackups() {
 }
 
 bool StoreServices::serves_feeds() const {
-  return driver_ && gate_.prepared_version() >= kFeedClusterVersion;
+  return driver_ && Has(gate_.prepared_version(), Feature::kFeeds);
 }
 
 void StoreServices::ServeFeeds() {
   const std::optional<DriverHint>& hint = data_.driver_hint();
-  if (!hint || config_.version_max < kFeedClusterVersion) return;
+  if (!hint || !Has(config_.version_max, Feature::kFeeds)) return;
   feeds_
       .emplace(FeedService::Parts{.runtime = runtime_,
                                   .store = data_.store(),

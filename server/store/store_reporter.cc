@@ -4,11 +4,6 @@
 #include "server/store/version_gate.h"
 
 namespace orrery {
-namespace {
-
-constexpr uint32_t kRegionBatchesVersion = 4;
-
-}  // namespace
 
 Status StoreReporter::RegisterWithVersion(const Registration& store, const Directory& directory, Deadline deadline) {
   clusterpb::RegisterStoreRequest request;
@@ -71,7 +66,7 @@ Result<StoreOrders> StoreReporter::ReportStore(const StoreReport& report, Deadli
 }
 
 bool StoreReporter::batches() const {
-  return gate_.prepared_version() >= kRegionBatchesVersion;
+  return Has(gate_.prepared_version(), Feature::kRegionBatches);
 }
 
 Result<StoreReporter::RegionOrders> StoreReporter::Report(std::span<const RegionReport> reports, Deadline deadline) {

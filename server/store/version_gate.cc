@@ -28,11 +28,11 @@ bool VersionGate::knows_version() const {
   return is_registered_ || !store_.peers().empty();
 }
 
-Status VersionGate::Require(uint32_t version, std::string_view feature) const {
-  if (prepared_version() >= version) return Status::Ok();
+Status VersionGate::Require(Feature feature, std::string_view action) const {
+  if (Has(prepared_version(), feature)) return Status::Ok();
   if (!knows_version()) return {StatusCode::kNotMember, "this store has not joined the cluster yet"};
   return {StatusCode::kVersionMismatch,
-          fmt::format("{} needs cluster version {}: see `orrery ctl upgrade`", feature, version)};
+          fmt::format("{} needs cluster version {}: see `orrery ctl upgrade`", action, FirstVersionWith(feature))};
 }
 
 Status VersionGate::Prepare(uint32_t version) {

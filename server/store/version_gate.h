@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "api/cluster_version.h"
 #include "raft/region/change_members.h"
 #include "runtime/fiber/mutex.h"
 
@@ -26,9 +27,9 @@ class VersionGate {
   /// registers or gets a replica.
   bool knows_version() const;
   void NoteRegistered() { is_registered_ = true; }
-  /// Ok if the store is prepared for `version`. Else kVersionMismatch, which names `feature`, or kNotMember while the
+  /// Ok if the store is prepared for `feature`. Else kVersionMismatch, which names `action`, or kNotMember while the
   /// store does not know the cluster's version. Does not suspend.
-  Status Require(uint32_t version, std::string_view feature) const;
+  Status Require(Feature feature, std::string_view action) const;
 
   /// Ok once `version`, or a later one, is durable. kVersionMismatch: this program does not support it. kBusy while a
   /// change of members that began earlier is under way. Errors of the disk. Suspends.

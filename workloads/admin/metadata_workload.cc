@@ -155,7 +155,7 @@ Status MetadataWorkload::FillAndDeleteKeyspace(Step& step) {
   ORRERY_RETURN_IF_ERROR(Require(std::ranges::count(left->keyspaces, *keyspace) == 0, "a deleted keyspace is listed"));
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, kv.Get(key, step.deadline));
   ORRERY_RETURN_IF_ERROR(Require(!value, "a key of the deleted keyspace " + name + " is left"));
-  if (before.era == 0) return Status::Ok();  // Below kHistoryClusterVersion, clients must be stopped first.
+  if (before.era == 0) return Status::Ok();  // Without Feature::kHistories, clients must be stopped first.
   const Status late = kv.Put(key, "late", step.deadline);
   ORRERY_RETURN_IF_ERROR(Require(!late.ok(), "a deleted keyspace takes a raw write"));
   if (late.code() == StatusCode::kInvalidArgument) ORRERY_PROBE(client.runtime.probes, "workload.metadata.late_write");

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/access_denied.h"
+#include "api/cluster_version.h"
 #include "api/kv_api.h"
 #include "api/limits.h"
 #include "api/raw_family.h"
@@ -86,7 +87,7 @@ bool HasRawFamilies(WorkloadClient& client, Deadline deadline) {
   const Deadline soon = deadline.Earlier(Deadline::After(client.runtime.clock.Now(), milliseconds(500)));
   const Result<Bytes> answer = client.pd->Ask(KvMethod::kMembers, Encode(ChecksumRequest{.region = kPdRegion}), soon);
   const Result<MembersResponse> members = answer.ok() ? Decode<MembersResponse>(*answer) : answer.status();
-  return members.ok() && members->cluster_version >= kRawFamilyClusterVersion;
+  return members.ok() && Has(members->cluster_version, Feature::kRawFamilies);
 }
 
 bool HasAnyError(const StoreAnswer& answer) {

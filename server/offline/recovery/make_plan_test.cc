@@ -6,7 +6,7 @@
 
 #include <doctest/doctest.h>
 
-#include "api/etcd_version.h"
+#include "api/cluster_version.h"
 #include "api/keys.h"
 #include "pd/etcd/etcd_command.h"
 #include "runtime/base/random.h"
@@ -224,12 +224,13 @@ TEST_CASE("Plan: no revision of etcd's API comes again, and watches from a lost 
     CHECK(found.head.compacted == found.head.revision);
     return found.head;
   };
+  constexpr uint32_t kWithEtcd = FirstVersionWith(Feature::kEtcd);
   // The microseconds of the plan's first time, unless the stored revision is beyond them.
-  CHECK(head_after(kEtcdClusterVersion, 0).value().revision == 60'400'000);
-  CHECK(head_after(kEtcdClusterVersion, 77).value().revision == 60'400'000);
-  CHECK(head_after(kEtcdClusterVersion, 77).value().sequence == 5);
-  CHECK(head_after(kEtcdClusterVersion, 90'000'000).value().revision == 90'000'001);
-  CHECK_FALSE(head_after(kEtcdClusterVersion - 1, 0).has_value());  // Earlier releases cannot read the row.
+  CHECK(head_after(kWithEtcd, 0).value().revision == 60'400'000);
+  CHECK(head_after(kWithEtcd, 77).value().revision == 60'400'000);
+  CHECK(head_after(kWithEtcd, 77).value().sequence == 5);
+  CHECK(head_after(kWithEtcd, 90'000'000).value().revision == 90'000'001);
+  CHECK_FALSE(head_after(kWithEtcd - 1, 0).has_value());  // Earlier releases cannot read the row.
 }
 
 /// The past of one region on stores 1 to 5, and the surveys of those that survive it. Entries up to 10 are everywhere.

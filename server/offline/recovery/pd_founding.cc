@@ -165,9 +165,9 @@ Result<PdRows> FinalPdRows(const Plan& plan) {
   facts.cluster = plan.new_cluster;
   PdRows rows = plan.pd.rows;
   PutRecord(facts, rows);
-  if (state.version() >= kEtcdClusterVersion) ORRERY_RETURN_IF_ERROR(SkipEtcdRevisions(plan.first_time_ms, rows));
+  if (Has(state.version(), Feature::kEtcd)) ORRERY_RETURN_IF_ERROR(SkipEtcdRevisions(plan.first_time_ms, rows));
   // Writes may have been lost, so a new history begins, also under the old cluster id.
-  if (state.version() >= kHistoryClusterVersion) PutRecord(Timeline{.founded_ms = plan.first_time_ms}, rows);
+  if (Has(state.version(), Feature::kHistories)) PutRecord(Timeline{.founded_ms = plan.first_time_ms}, rows);
   return rows;
 }
 

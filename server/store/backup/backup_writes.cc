@@ -22,8 +22,6 @@
 namespace orrery {
 namespace {
 
-constexpr uint32_t kRestoreClusterVersion = 2;
-
 Status InvalidIngest(std::string_view why) {
   return Status(StatusCode::kInvalidArgument, "ingest: " + std::string(why));
 }
@@ -101,9 +99,9 @@ Status BackupService::ChangeFence(const backuppb::FenceRequest& request, Deadlin
     Decoder decoder(request.change());
     const Result<Fence> change = DecodeFence(decoder);
     if (!change.ok()) return Status(StatusCode::kInvalidArgument, std::string(change.status().message()));
-    ORRERY_RETURN_IF_ERROR(parts_.gate.Require(kRestoreClusterVersion, "restoring"));
+    ORRERY_RETURN_IF_ERROR(parts_.gate.Require(Feature::kFences, "restoring"));
     if (change->phase == FencePhase::kDeleted) {
-      ORRERY_RETURN_IF_ERROR(parts_.gate.Require(kHistoryClusterVersion, "closing a deleted keyspace"));
+      ORRERY_RETURN_IF_ERROR(parts_.gate.Require(Feature::kHistories, "closing a deleted keyspace"));
     }
     // Twice: the earlier phase admits writes until the first entry is applied. They stand before the second.
     for (int entries = 0; entries < 2; ++entries) {
@@ -133,7 +131,7 @@ Status BackupService::Ingest(const backuppb::IngestRequest& request, Deadline de
   ORRERY_RETURN_IF_ERROR(parts_.controls.space.CheckWrite(*peer, true));
   ORRERY_ASSIGN_OR_RETURN([[maybe_unused]] const Admission::Ticket ticket,
                           parts_.controls.admission.Admit(peer->region_id(), request.rows().size()));
-  const bool has_families = parts_.gate.prepared_version() >= kRawFamilyClusterVersion;
+  const bool has_families = Has(parts_.gate.prepared_version(), Feature::kRawFamilies);
   ORRERY_ASSIGN_OR_RETURN(const std::vector<RowChange> ingested,
                           RowsToIngest(request.rows(), turn.snapshot().region(), fence, has_families));
   const Status applied = turn.ApplyForJob(fence, FencePhase::kFilling, ingested);

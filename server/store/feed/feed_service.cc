@@ -117,7 +117,7 @@ class FeedService::Pull {
   };
 
   Status AnswerAll() {
-    ORRERY_RETURN_IF_ERROR(parts_.gate.Require(kFeedClusterVersion, "a change feed"));
+    ORRERY_RETURN_IF_ERROR(parts_.gate.Require(Feature::kFeeds, "a change feed"));
     ORRERY_RETURN_IF_ERROR(CheckQuestions(request_));
     if (!request_.questions().empty() || (request_.has_since() && request_.to() != 0)) {
       ORRERY_ASSIGN_OR_RETURN(now_, service_.TakeTimestamp(Timestamp(request_.to()), deadline_));

@@ -18,8 +18,8 @@ Result<RawKeys> RawService::KeysOf(const Request& request) const {
     return Status(StatusCode::kInvalidArgument, "there is no column family \"" + Printable(request.cf()) +
                                                     "\" for raw data, only \"default\", \"lock\" and \"write\"");
   }
-  if (*family != RawFamily::kDefault && parts_.gate.prepared_version() < kRawFamilyClusterVersion) {
-    ORRERY_RETURN_IF_ERROR(parts_.gate.Require(kRawFamilyClusterVersion, "the column family \"" + request.cf() + "\""));
+  if (*family != RawFamily::kDefault && !Has(parts_.gate.prepared_version(), Feature::kRawFamilies)) {
+    ORRERY_RETURN_IF_ERROR(parts_.gate.Require(Feature::kRawFamilies, "the column family \"" + request.cf() + "\""));
   }
   return RawKeys(request.context(), *family);
 }

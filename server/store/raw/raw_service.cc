@@ -232,7 +232,7 @@ Result<RawService::Admitted> RawService::AdmitBytes(const kvrpcpb::Context& cont
   const bool closes_number = space.code() == StatusCode::kNoSpace && NameOf(context).named();
   if (!space.ok() && !closes_number) return space;
   // A leader of release 00001bd would take the logged refusal of a put for its success.
-  if (closes_number && parts_.gate.prepared_version() == kFirstClusterVersion) {
+  if (closes_number && !Has(parts_.gate.prepared_version(), Feature::kLoggedRefusals)) {
     return Status(StatusCode::kBusy, std::string(space.message()));
   }
   ORRERY_ASSIGN_OR_RETURN(Admission::Ticket ticket,

@@ -17,9 +17,6 @@
 
 namespace orrery {
 
-/// From it on, every leader learns the safe point before it accepts a lock, so regions need not log it.
-inline constexpr uint32_t kUnloggedSafePointClusterVersion = 4;
-
 /// Removes old versions from the regions that this store leads (txn/garbage.h), as far as the placement driver says. A
 /// fiber of its own. Owned by the node; what it is given outlives it.
 class GarbageCollector {
