@@ -6,7 +6,7 @@
 namespace orrery {
 
 /// Of the programs and of what nodes say of themselves. A test compares it with the CMake project's.
-inline constexpr char kVersion[] = "0.4.0";
+inline constexpr char kVersion[] = "0.5.0";
 
 /// Written by build_id.py at every build: the commit, or "unknown" outside a repository, and a hash of uncommitted
 /// changes to the sources, or nothing.
@@ -22,7 +22,7 @@ bool IsOptimized();
 inline constexpr char kUnoptimizedWarning[] =
     "this program is unoptimized and several times slower than a release; build the preset `release` for real use";
 
-/// What `--version` prints: "orrery 0.4.0 (commit 0123456789ab, data format 1)", with ", unoptimized" before the
+/// What `--version` prints: "orrery 0.5.0 (commit 0123456789ab, data format 1)", with ", unoptimized" before the
 /// closing parenthesis if that is so.
 std::string VersionLine(std::string_view program);
 

@@ -43,7 +43,7 @@ spec:
           containers:
             - name: campaign
               # Replace it by your image, under a tag that does not move during a run: shards of different programs are refused.
-              image: localhost/orrery:0.4.0
+              image: localhost/orrery:0.5.0
               env:
                 - {name: SHARDS, value: "4"}
                 - {name: MINUTES, value: "120"}
