@@ -48,6 +48,10 @@ def known_part(found, recorded):
     return found
 
 
+def recorded(site, name):
+    return json.loads((site.folder / f"{name}.json").read_text())
+
+
 class Case(unittest.TestCase):
     maxDiff = None
 
@@ -124,12 +128,12 @@ class Case(unittest.TestCase):
         self.assertEqual(phases, {0, 1, 2, 3})  # Nothing; IDENT; JOURNAL too; a segment too.
 
     def assert_as_recorded(self, site, name, found):
-        recorded = json.loads((site.folder / f"{name}.json").read_text())
-        self.assertEqual(found.keys(), recorded.keys())
-        for part in recorded:
+        expected = recorded(site, name)
+        self.assertEqual(found.keys(), expected.keys())
+        for part in expected:
             with self.subTest(f"{name}: {part}"):
-                self.assertTrue(recorded[part])
-                self.assertEqual(known_part(found[part], recorded[part]), recorded[part])
+                self.assertTrue(expected[part])
+                self.assertEqual(known_part(found[part], expected[part]), expected[part])
 
 
 def main():

@@ -101,8 +101,8 @@ def read_stored(site: Site, folder: str) -> dict[str, Any]:
     return {"replicas": replicas, **{kind: read_rows(site, f"{folder} scan --kind {kind}") for kind in ("raw", "txn")}}
 
 
-def marks(site: Site) -> dict[str, int]:
-    """The timestamps and revisions that the writer noted."""
+def marks(site: Site) -> dict[str, Any]:
+    """The timestamps, revisions and ids that the writer noted."""
     return dict(json.loads((site.folder / "marks.json").read_text()))
 
 

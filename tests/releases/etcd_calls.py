@@ -33,16 +33,21 @@ def decode(data: bytes) -> Message:
     return message
 
 
-def call(method: str, fields: dict[int, int | bytes], store: int = 1) -> Message:
+def grpc(port: int, method: str, fields: dict[int, int | bytes]) -> Message:
+    """One call of any gRPC service. `method` is PACKAGE.SERVICE/NAME."""
     request = encode(fields)
     done = subprocess.run(
         ["curl", "--disable", "--silent", "--show-error", "--noproxy", "*", "--http2-prior-knowledge",
          "--dump-header", "/dev/stderr", "--header", "content-type: application/grpc", "--header", "te: trailers",
-         "--data-binary", "@-", f"http://{HOST}:{PD_PORT + store - 1}/etcdserverpb.{method}"],
+         "--data-binary", "@-", f"http://{HOST}:{port}/{method}"],
         input=struct.pack(">BI", 0, len(request)) + request, capture_output=True, timeout=TIMEOUT_S, check=False)
     if done.returncode != 0 or b"grpc-status: 0\r\n" not in done.stderr:
-        raise RuntimeError(f"etcd's {method} failed: {done.stderr.decode(errors='replace')}")
+        raise RuntimeError(f"{method} failed: {done.stderr.decode(errors='replace')}")
     return decode(done.stdout[5:])
+
+
+def call(method: str, fields: dict[int, int | bytes], store: int = 1) -> Message:
+    return grpc(PD_PORT + store - 1, f"etcdserverpb.{method}", fields)
 
 
 def put(key: bytes, value: bytes, lease: int = 0) -> int:

@@ -24,7 +24,7 @@ AGE_S = 3 * 365 * 24 * 3600
 class Release:
     def __init__(self, version: str, commit: str, checkout: Path, work: Path) -> None:
         self.version, self.commit, self._build = version, commit, checkout / "build/release"
-        self._user = UserProgram(commit, self._build)
+        self.user = UserProgram(commit, self._build)
         subprocess.run(["cc", "-shared", "-fPIC", "-o", work / "clock.so", checkout / "ci/tools/faulty_machine.c"], check=True)
         (work / "fault.clock").write_text(f"{-AGE_S}\n")
         self._past = {"LD_PRELOAD": str(work / "clock.so"), "ORRERY_FAULTS": str(work / "fault")}
@@ -41,7 +41,7 @@ class Release:
     def site(self, copy_of: Path | None = None) -> Iterator[Site]:
         """A new one lies in the past."""
         with tempfile.TemporaryDirectory() as folder:
-            site = Site(Path(folder), self.orrery, self._user.against_today)
+            site = Site(Path(folder), self.orrery, self.user.against_today)
             if copy_of:
                 shutil.copytree(copy_of, folder, dirs_exist_ok=True)
             else:
@@ -51,17 +51,21 @@ class Release:
             finally:
                 site.stop()
 
-    def kill_embedded(self, site: Site) -> None:
-        """Leaves in the site what the program's mode embedded-kill writes.
-
-        The backups of an embedded database record its absolute path, so that is the same on every machine."""
+    @contextlib.contextmanager
+    def fixed_folder(self) -> Iterator[Path]:
+        """An empty folder whose path is the same on every machine, for files whose absolute path ends up in the data."""
         home = Path(f"/tmp/orrery-{self.version}")
         home.mkdir()
         try:
-            site.client("embedded-kill", str(home / "embedded"), -signal.SIGKILL)
-            shutil.copytree(home, site.folder, dirs_exist_ok=True)
+            yield home
         finally:
             shutil.rmtree(home)
+
+    def kill_embedded(self, site: Site) -> None:
+        """Leaves in the site what the program's mode embedded-kill writes. The database's backups record its path."""
+        with self.fixed_folder() as home:
+            site.client("embedded-kill", str(home / "embedded"), -signal.SIGKILL)
+            shutil.copytree(home, site.folder, dirs_exist_ok=True)
 
     def save(self, name: str, folder: Path, **readers: Callable[[Site], dict[str, Any]]) -> None:
         for part, read in readers.items():
@@ -70,7 +74,7 @@ class Release:
         pack(f"{self.commit}-{name}", folder, folder.rglob("*"))
 
     def save_headers(self) -> None:
-        headers = self._user.installed / "include"
+        headers = self.user.installed / "include"
         pack(f"{self.commit}-headers", headers, headers.rglob("*"))
 
 

@@ -5,16 +5,12 @@ import shutil
 
 import contents_085b90f as contents_030
 import etcd_calls
-from case import BUILD, REFUSED, Case, main
+from case import BUILD, REFUSED, Case, main, recorded
 from contents_8c1809c import listing
 from fixtures import HOST, PORT
 from user_program import UserProgram
 
 PROGRAM = UserProgram("085b90f", BUILD)
-
-
-def recorded(site, name):
-    return json.loads((site.folder / f"{name}.json").read_text())
 
 
 class Cluster(Case):

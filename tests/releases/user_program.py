@@ -10,7 +10,7 @@ from pathlib import Path
 
 from fixtures import DATA
 
-# The names that a program linked against 0.2.0 or 0.3.0 loads.
+# The names that a program linked against 0.2.0 or a later release loads.
 LIBRARIES = ("liborrery.so.0.1", "liborrery_cluster.so.0.2")
 
 
@@ -42,12 +42,25 @@ class UserProgram:
         self._run("cmake", "--build", ".")
         return self._folder / "program"
 
+    def _compile_with_release_headers(self, source: str, output: str, *words: str | Path) -> Path:
+        with tarfile.open(DATA / f"{self._commit}-headers.tar.xz") as archive:
+            archive.extractall(self._folder / "headers")
+        self._run(os.environ.get("CXX", "c++"), *os.environ.get("LDFLAGS", "").split(), "-std=c++20", "-Iheaders",
+                  self._source / source, *words, "-o", output)
+        return self._folder / output
+
     @functools.cached_property
     def against_release(self) -> Path:
         """Compiled with the release's headers, as if the build's libraries had been installed afterwards."""
-        with tarfile.open(DATA / f"{self._commit}-headers.tar.xz") as archive:
-            archive.extractall(self._folder / "headers")
         libraries = [next(self.installed.rglob(name)) for name in LIBRARIES]
-        self._run(os.environ.get("CXX", "c++"), *os.environ.get("LDFLAGS", "").split(), "-std=c++20", "-Iheaders",
-                  self._source / "program.cc", *libraries, f"-Wl,-rpath,{libraries[0].parent}", "-o", "old-program")
-        return self._folder / "old-program"
+        return self._compile_with_release_headers("program.cc", "old-program", *libraries, f"-Wl,-rpath,{libraries[0].parent}")
+
+    @property
+    def module_against_today(self) -> Path:
+        """The project's simulation module, built against the build's package. Projects have one from release 0.4.0 on."""
+        return self.against_today.with_name("libmodule.so")
+
+    @functools.cached_property
+    def module_against_release(self) -> Path:
+        """The project's simulation module, compiled with the release's headers."""
+        return self._compile_with_release_headers("module.cc", "old-module.so", "-shared", "-fPIC")

@@ -42,13 +42,20 @@ def require(condition: object, complaint: str) -> None:
         raise RuntimeError(complaint)
 
 
-def transact(site: Site, *lines: str) -> None:
-    subprocess.run([site.orrery, "kv", "shell", "--timeout", "60"], input="\n".join(["begin", *lines, "commit", ""]), text=True,
+def transact(site: Site, *lines: str, keyspace: str = "DEFAULT") -> None:
+    subprocess.run([site.orrery, "kv", "shell", "--timeout", "60", "--keyspace", keyspace],
+                   input="\n".join(["begin", *lines, "commit", ""]), text=True,
                    stdout=subprocess.DEVNULL, cwd=site.folder, env=site.environment, timeout=TIMEOUT_S, check=True)
 
 
 def now(site: Site) -> int:
     return int(json.loads(site.run("watch --until now").output.splitlines()[-1])["cursor"].split(":")[1])
+
+
+def stored_until(site: Site) -> int:
+    """The latest timestamp that `backup follow`, spawned as "f", has stored. It is 0 until the first backup has ended."""
+    lines = (site.folder / "f.out").read_text().splitlines(keepends=True)
+    return max((json.loads(line)["timestamp"] for line in lines if line.startswith("{") and line.endswith("\n")), default=0)
 
 
 def fill(site: Site) -> int:
@@ -115,12 +122,8 @@ def fill_cluster(site: Site) -> dict[str, dict[str, Any]]:
     site.run("watch --redis 0 --cursor-file redis.cursor --until now")
     seen = {"backup": contents.read_served(site, 1)}
 
-    def stored_until() -> int:
-        lines = (site.folder / "f.out").read_text().splitlines(keepends=True)
-        return max((json.loads(line)["timestamp"] for line in lines if line.startswith("{") and line.endswith("\n")), default=0)
-
     site.spawn("f", "backup follow backups --interval 1 -o json")
-    wait_for("the first backup has ended", TIMEOUT_S, stored_until)
+    wait_for("the first backup has ended", TIMEOUT_S, lambda: stored_until(site))
     site.run("ctl compact --timeout 60")  # So far the rows are in tables, and the rest is only in the journals.
     change(site)
     redis_lines(NEW_CHANGE)
@@ -128,7 +131,7 @@ def fill_cluster(site: Site) -> dict[str, dict[str, Any]]:
     redis_lines(REDIS_CHANGE)
     transact(site, "put orders/1 shipped", "put orders/last end")
     marks["end"], seen["end"] = now(site), contents.read_served(site, 1)
-    wait_for("the changes are stored", TIMEOUT_S, lambda: stored_until() >= marks["end"])
+    wait_for("the changes are stored", TIMEOUT_S, lambda: stored_until(site) >= marks["end"])
     site.stop(signal.SIGTERM, "f")
     site.run("ctl checksum --timeout 60")
     site.run("kv put last in-no-backup")
