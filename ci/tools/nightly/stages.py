@@ -173,8 +173,9 @@ def clients(seconds: float, seed: int) -> str:
 
 
 def rolling_upgrade(seconds: float) -> str:
-    """Each of the four rolls has six steps, which keep a store away for an eightieth of the time each. Checks take the rest."""
-    return run_logged(["./ci/upgrade", "--seconds", f"{min(30, max(2, seconds / 80)):.1f}"], "upgrade.log")
+    """Each release is rolled at most twice, in six steps. Stores are away for 30% of the time, and checks take the rest."""
+    away = 0.3 * seconds / (2 * 6 * len(upgrade.RELEASES))
+    return run_logged(["./ci/upgrade", "--seconds", f"{min(30, max(2, away)):.1f}"], "upgrade.log")
 
 
 def soak(seconds: float, seed: int) -> str:

@@ -20,7 +20,7 @@ from clusters import PATIENCE_SECONDS, StoreProcesses
 from common import BUILD, Failure, Worktree, build, capture, free_ports, fresh_folder, run_main, say, section, wait_for
 from resp import Redis
 
-RELEASES = {"0.1.0": "00001bd", "0.2.0": "8c1809c", "0.3.0": "085b90f"}
+RELEASES = {"0.1.0": "00001bd", "0.2.0": "8c1809c", "0.3.0": "085b90f", "0.4.0": "7d0e68f"}
 LAST_RELEASE = max(RELEASES)
 CLUSTER_VERSION = 4  # The newest that this build supports.
 # Warnings are off because they differ by optimization level, and a release cannot be fixed.
