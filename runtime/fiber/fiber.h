@@ -10,6 +10,7 @@
 
 namespace orrery {
 
+class ChangeScope;
 class Completion;
 class Domain;
 class Scheduler;
@@ -53,6 +54,7 @@ class Fiber {
   Fiber& operator=(const Fiber&) = delete;
 
  private:
+  friend class ChangeScope;
   friend class Completion;
   friend class Domain;
   friend class NoSuspendScope;
@@ -124,6 +126,7 @@ class Fiber {
   void* main_context_ = nullptr;  ///< Where to go when leaving.
   void* asan_fake_stack_ = nullptr;
   StageTimes* stage_times_ = nullptr;
+  ChangeScope* change_scope_ = nullptr;
 };
 
 /// Within its lifetime the current fiber must not suspend: doing so ends the process and prints `reason`.
