@@ -88,6 +88,11 @@ class RpcClient {
   /// Counts up from 1. Tells apart the objects that share this client, where each needs randomness of its own.
   uint64_t NextUser() { return ++users_; }
 
+  /// Records that a request which may change something is about to be sent. A process that is interrupted asks
+  /// has_sent_change() whether it may have had an effect.
+  void NoteChangeSent() { has_sent_change_ = true; }
+  bool has_sent_change() const { return has_sent_change_; }
+
   /// Shared by all its users, as its connections are. Calls do not take room by themselves.
   SendWindows& windows() { return windows_; }
   const RpcClientCounts& counts() const { return counts_; }
@@ -122,6 +127,7 @@ class RpcClient {
   uint64_t last_sequence_ = 0;
   uint64_t users_ = 0;
   bool closed_ = false;
+  bool has_sent_change_ = false;
   std::map<uint64_t, Pending> pending_;               ///< By sequence.
   std::set<std::pair<Instant, uint64_t>> deadlines_;  ///< Of pending calls that have one.
   Timer timer_;                                       ///< At the first of deadlines_.

@@ -7,6 +7,7 @@
 #include "runtime/base/random.h"
 #include "runtime/base/status_wire.h"
 #include "runtime/base/tunable_size.h"
+#include "runtime/fiber/change_scope.h"
 #include "runtime/fiber/mutex.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/rpc/rpc_transport.h"
@@ -178,6 +179,7 @@ void RpcServer::RegisterDeferred(RpcMethod method, const char* name, DeferredHan
 }
 
 void RpcServer::Add(RpcMethod method, Service service) {
+  if (options_.absent_methods.contains(method)) return;
   service.stats = &link_->methods[method];
   service.stats->name = service.name;
   service.stats->only_reads = options_.reading_methods.contains(method);
@@ -288,7 +290,11 @@ void RpcServer::StartFiber(const Service& service, const RpcCallId& id, const Rp
       ORRERY_PROBE(environment.probes, "rpc.server.expired_request_dropped");
       return responder.Forget();
     }
-    responder.Complete(service.handler(context, request));
+    ChangeScope changes;
+    RpcReply reply = service.handler(context, request);
+    // These codes promise that the request had no effect. The detail, such as a hint at the leader, stays.
+    if (IsRetryable(reply.status.code())) reply.status = changes.Conclude(reply.status);
+    responder.Complete(std::move(reply));
   });
   if (spawned) return;
   // Only a killed domain refuses here: the node is going down, and its network is fenced.

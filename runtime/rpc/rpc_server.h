@@ -42,6 +42,8 @@ struct RpcServerOptions {
   std::set<RpcMethod> reading_methods = {};
   /// Methods that only stores call. A caller that has authenticated as a user gets kInvalidArgument.
   std::set<RpcMethod> store_methods = {};
+  /// Registering one of these methods does nothing, so its callers get kVersionMismatch, as from an earlier release.
+  std::set<RpcMethod> absent_methods = {};
   /// Sees every admitted request before its handler does; an error is the answer. Does not suspend. May be empty.
   std::function<Status(const RpcContext& context, ByteView request)> authorize = nullptr;
   /// Called for every request that `authorize` has let through. Null: its answer needs no check. Does not suspend. May
@@ -107,7 +109,8 @@ class Responder {
 /// so handlers with effects need idempotence.
 ///
 /// Two ways to serve a method:
-///  - a fiber per request, bounded: the handler may suspend and returns its answer;
+///  - a fiber per request, bounded: the handler may suspend and returns its answer. Once it has called
+///    ChangeScope::NoteChange, a timeout, a lost leadership or any other retryable error becomes kUnknownOutcome;
 ///  - deferred: the handler runs on the main stack as the request arrives, must not suspend, and hands its Responder
 ///    to whoever will answer later. For methods with thousands under way at a time. A large request is passed in a
 ///    fiber if one is free, so that the handler's YieldAfterWork takes effect.

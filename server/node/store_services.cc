@@ -5,6 +5,7 @@
 #include "raft/region/observer.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
 #include "runtime/process.h"
@@ -91,7 +92,7 @@ StoreServices::StoreServices(StoreData& data, RpcTransport& transport, StallWatc
                .stop = std::move(stop)}),
       cleanup_(data, client_, pd()),
       transactions_(MakeTransactionParts(StartRegions())) {
-  if (has_cluster_methods()) ServeBackups();
+  ServeBackups();
   ServeFeeds();
   FollowAccessPolicy();
   data.links().Start([this](clusterpb::LinkHeartbeat& heartbeat) {
@@ -160,11 +161,14 @@ RpcServerOptions StoreServices::MakeServerOptions() {
            (redis_coordination_ ? redis_coordination_->held_requests() : 0) + (feeds_ ? feeds_->requests() : 0);
   };
   options.total_queued_bytes_max = config_.options.reply_bytes_max;
-  options.reading_methods = {StoreMethod::kRawGet,       StoreMethod::kRawBatchGet, StoreMethod::kRawScan,
-                             StoreMethod::kRawBatchScan, StoreMethod::kKvGet,       StoreMethod::kKvBatchGet,
-                             StoreMethod::kKvScan,       StoreMethod::kCoprocessor};
+  for (const MethodInfo& method : kMethodTable) {
+    const bool reads_keys = method.effect == MethodEffect::kRead && method.needs == Needs::kGrants;
+    if (reads_keys) options.reading_methods.emplace(method.number);
+    // A user's certificate does not permit these even where access control is off.
+    if (method.needs == Needs::kStore) options.store_methods.emplace(method.number);
+    if (method.since > config_.version_max) options.absent_methods.emplace(method.number);
+  }
   options.memory = &runtime_.process.memory();
-  options.store_methods = MethodsBetweenStores();
   options.authorize = std::bind_front(&StoreServices::AdmitRequest, this);
   if (AccessControl* const access = data_.access()) {
     options.make_answer_check = std::bind_front(&AccessControl::MakeAnswerCheck, access);
@@ -205,14 +209,12 @@ StoreServices::RegionsStarted StoreServices::StartRegions() {
   raw_.RegisterAt(server_);
   admin_.RegisterAt(server_);
   data_.traffic().RegisterAt(server_);
-  if (has_cluster_methods()) {
-    process_.RegisterAt(server_);
-    joining::ServeFoundingMark(server_, runtime_, config_, data_.store());
-    space_.RegisterAt(server_);
-    maintenance_.RegisterAt(server_);
-    fitness_.RegisterAt(server_);
-    comparer_.RegisterAt(server_);
-  }
+  process_.RegisterAt(server_);
+  joining::ServeFoundingMark(server_, runtime_, config_, data_.store());
+  space_.RegisterAt(server_);
+  maintenance_.RegisterAt(server_);
+  fitness_.RegisterAt(server_);
+  comparer_.RegisterAt(server_);
   if (driver_) driver_->RegisterAt(server_);
   data_.Start(*this);
   if (driver_) {
@@ -279,15 +281,13 @@ void StoreServices::ServeFeeds() {
 }
 
 void StoreServices::FollowAccessPolicy() {
-  if (!driver_ || !has_cluster_methods()) return;
+  if (!driver_ || config_.version_max == kFirstClusterVersion) return;
   data_.policy().RegisterAt(server_, driver_->pd());
   if (data_.access() != nullptr) policy_follower_ = data_.policy().Follow(driver_->pd());
 }
 
 void StoreServices::Stop(Deadline deadline) {
-  while (!data_.store().HandOverLeaderships() && !deadline.PassedAt(runtime_.clock.Now())) {
-    runtime_.scheduler.SleepFor(config_.options.region.tick);
-  }
+  PollUntil(runtime_, config_.options.region.tick, deadline, [this] { return data_.store().HandOverLeaderships(); });
   server_.Stop();
   if (redis_coordination_) redis_coordination_->pushes.AnswerAll();
 }

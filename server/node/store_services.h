@@ -85,7 +85,6 @@ class StoreServices final : private StoreData::Listener {
   void ServeFeeds();
   void FollowAccessPolicy();
   /// False while it imitates release 0.1.0.
-  bool has_cluster_methods() const { return config_.version_max > kFirstClusterVersion; }
 
   StoreData& data_;
   Runtime& runtime_;

@@ -47,7 +47,6 @@ DriverPlacement::DriverPlacement(const Parts& parts)
 
 void DriverPlacement::RegisterAt(RpcServer& server) {
   service_.RegisterAt(server);
-  if (parts_.config.version_max == kFirstClusterVersion) return;
   service_.RegisterClusterMethods(server);
   ServeMerges(server, parts_.store);
 }

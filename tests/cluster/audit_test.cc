@@ -137,6 +137,7 @@ TEST_CASE("Audit: the record of a gRPC call holds its arguments, whether it is a
 TEST_CASE("Audit: every audited native method describes its arguments") {
   for (const MethodInfo& method : kMethodTable) {
     const MethodRule& rule = *RuleOfRpc(RpcMethod(method.number));
+    CHECK_MESSAGE((rule.needs == Needs::kGrants) == (rule.check_keys != nullptr), std::string(method.name));
     CHECK_MESSAGE(rule.is_audited == (rule.describe != nullptr), method.name);
   }
   const TransferLeaderRequest transfer{.region = RegionId(5), .to_store = StoreId(3)};

@@ -21,38 +21,38 @@ using google::protobuf::Message;
 using google::protobuf::MessageFactory;
 
 constexpr TikvMethod kMethods[] = {
-    {StoreMethod::kRawGet, "RawGet", "raw_get"},
-    {StoreMethod::kRawBatchGet, "RawBatchGet", "raw_batch_get"},
-    {StoreMethod::kRawPut, "RawPut", "raw_put"},
-    {StoreMethod::kRawBatchPut, "RawBatchPut", "raw_batch_put"},
-    {StoreMethod::kRawDelete, "RawDelete", "raw_delete"},
-    {StoreMethod::kRawBatchDelete, "RawBatchDelete", "raw_batch_delete"},
-    {StoreMethod::kRawScan, "RawScan", "raw_scan"},
-    {StoreMethod::kRawBatchScan, "RawBatchScan", "raw_batch_scan"},
-    {StoreMethod::kRawDeleteRange, "RawDeleteRange", "raw_delete_range"},
-    {StoreMethod::kRawGetKeyTtl, "RawGetKeyTTL", nullptr},
-    {StoreMethod::kRawCompareAndSwap, "RawCompareAndSwap", nullptr},
-    {StoreMethod::kRawChecksum, "RawChecksum", nullptr},
-    {StoreMethod::kKvGet, "KvGet", "get"},
-    {StoreMethod::kKvBatchGet, "KvBatchGet", "batch_get"},
-    {StoreMethod::kKvScan, "KvScan", "scan"},
-    {StoreMethod::kKvPrewrite, "KvPrewrite", "prewrite"},
-    {StoreMethod::kKvCommit, "KvCommit", "commit"},
-    {StoreMethod::kKvCleanup, "KvCleanup", "cleanup"},
-    {StoreMethod::kKvBatchRollback, "KvBatchRollback", "batch_rollback"},
-    {StoreMethod::kKvCheckTxnStatus, "KvCheckTxnStatus", "check_txn_status"},
-    {StoreMethod::kKvCheckSecondaryLocks, "KvCheckSecondaryLocks", "check_secondary_locks"},
-    {StoreMethod::kKvResolveLock, "KvResolveLock", "resolve_lock"},
-    {StoreMethod::kKvScanLock, "KvScanLock", "scan_lock"},
-    {StoreMethod::kKvTxnHeartBeat, "KvTxnHeartBeat", "txn_heart_beat"},
-    {StoreMethod::kKvPessimisticLock, "KvPessimisticLock", "pessimistic_lock"},
-    {StoreMethod::kKvPessimisticRollback, "KVPessimisticRollback", "pessimistic_rollback"},
-    {StoreMethod::kKvDeleteRange, "KvDeleteRange", "delete_range"},
-    {StoreMethod::kUnsafeDestroyRange, "UnsafeDestroyRange", nullptr},
-    {StoreMethod::kMvccGetByKey, "MvccGetByKey", nullptr},
-    {StoreMethod::kMvccGetByStartTs, "MvccGetByStartTs", nullptr},
-    {StoreMethod::kReadIndex, "ReadIndex", nullptr},
-    {StoreMethod::kCoprocessor, "Coprocessor", "coprocessor"},
+    {StoreMethod::kRawGet, "raw_get"},
+    {StoreMethod::kRawBatchGet, "raw_batch_get"},
+    {StoreMethod::kRawPut, "raw_put"},
+    {StoreMethod::kRawBatchPut, "raw_batch_put"},
+    {StoreMethod::kRawDelete, "raw_delete"},
+    {StoreMethod::kRawBatchDelete, "raw_batch_delete"},
+    {StoreMethod::kRawScan, "raw_scan"},
+    {StoreMethod::kRawBatchScan, "raw_batch_scan"},
+    {StoreMethod::kRawDeleteRange, "raw_delete_range"},
+    {StoreMethod::kRawGetKeyTtl, nullptr},
+    {StoreMethod::kRawCompareAndSwap, nullptr},
+    {StoreMethod::kRawChecksum, nullptr},
+    {StoreMethod::kKvGet, "get"},
+    {StoreMethod::kKvBatchGet, "batch_get"},
+    {StoreMethod::kKvScan, "scan"},
+    {StoreMethod::kKvPrewrite, "prewrite"},
+    {StoreMethod::kKvCommit, "commit"},
+    {StoreMethod::kKvCleanup, "cleanup"},
+    {StoreMethod::kKvBatchRollback, "batch_rollback"},
+    {StoreMethod::kKvCheckTxnStatus, "check_txn_status"},
+    {StoreMethod::kKvCheckSecondaryLocks, "check_secondary_locks"},
+    {StoreMethod::kKvResolveLock, "resolve_lock"},
+    {StoreMethod::kKvScanLock, "scan_lock"},
+    {StoreMethod::kKvTxnHeartBeat, "txn_heart_beat"},
+    {StoreMethod::kKvPessimisticLock, "pessimistic_lock"},
+    {StoreMethod::kKvPessimisticRollback, "pessimistic_rollback"},
+    {StoreMethod::kKvDeleteRange, "delete_range"},
+    {StoreMethod::kUnsafeDestroyRange, nullptr},
+    {StoreMethod::kMvccGetByKey, nullptr},
+    {StoreMethod::kMvccGetByStartTs, nullptr},
+    {StoreMethod::kReadIndex, nullptr},
+    {StoreMethod::kCoprocessor, "coprocessor"},
 };
 
 const FieldDescriptor& FieldOf(const Message& batched, const TikvMethod& method) {
@@ -65,8 +65,8 @@ const FieldDescriptor& FieldOf(const Message& batched, const TikvMethod& method)
 const google::protobuf::MethodDescriptor& InProtocol(const TikvMethod& method) {
   static const google::protobuf::ServiceDescriptor& service =
       *tikvpb::BatchCommandsRequest::descriptor()->file()->FindServiceByName("Tikv");
-  const google::protobuf::MethodDescriptor* known = service.FindMethodByName(method.name);
-  ORRERY_ASSERT_THAT(known != nullptr, method.name);
+  const google::protobuf::MethodDescriptor* known = service.FindMethodByName(method.name());
+  ORRERY_ASSERT_THAT(known != nullptr, method.name());
   return *known;
 }
 
@@ -86,6 +86,10 @@ void CheckApart(const errorpb::EpochNotMatch& told) {
 }
 
 }  // namespace
+
+const char* TikvMethod::name() const {
+  return method == StoreMethod::kKvPessimisticRollback ? "KVPessimisticRollback" : MethodName(method);
+}
 
 const TikvMethod* FindTikvMethod(RpcMethod method) {
   const auto found = std::find_if(std::begin(kMethods), std::end(kMethods),

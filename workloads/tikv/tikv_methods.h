@@ -14,10 +14,11 @@ namespace orrery {
 /// How TiKV's protocol has a method of a store.
 struct TikvMethod {
   StoreMethod method;
-  const char* name;     ///< In tikvpb.Tikv.
   const char* batched;  ///< Its field in requests and responses of BatchCommands; null: there is none.
 
-  std::string path() const { return std::string("/tikvpb.Tikv/") + name; }
+  /// Its name in tikvpb.Tikv.
+  const char* name() const;
+  std::string path() const { return std::string("/tikvpb.Tikv/") + name(); }
 };
 
 /// nullptr: it has none.

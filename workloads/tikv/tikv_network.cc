@@ -184,7 +184,7 @@ void TikvNetwork::AskStore(Endpoint to, const RpcRequestFrame& request, Deadline
     line.Ask("/tikvpb.Tikv/BatchCoprocessor", ToBatchCoprocessor(asked), deadline, done, JoinBatchCoprocessor);
   } else if (HasTinyKvAlias(method.method) && random_.Split("tinykv").Split(request.id.sequence).Chance(kTinyKvShare)) {
     ORRERY_PROBE(runtime_.probes, "tikv.tinykv_request_sent");
-    line.Ask(std::string("/tinykvpb.TinyKv/") + method.name, asked, deadline, done);
+    line.Ask(std::string("/tinykvpb.TinyKv/") + method.name(), asked, deadline, done);
   } else {
     line.Ask(method.path(), asked, deadline, done);
   }

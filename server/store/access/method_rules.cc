@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <array>
 #include <span>
 
 #include "api/cluster_api.h"
@@ -125,11 +126,10 @@ std::string AuditFence(ByteView bytes) {
 constexpr MethodRule kForAnybody{.needs = Needs::kNothing};
 constexpr MethodRule kForUsers{.needs = Needs::kUser};
 constexpr MethodRule kForAdmins{.needs = Needs::kAdmin};
-constexpr MethodRule kForStores{.needs = Needs::kStore};
 
-/// For administrators, and written to the audit log.
+/// The calls are written to the audit log.
 constexpr MethodRule Audited(std::string (&describe)(ByteView)) {
-  return {.needs = Needs::kAdmin, .is_audited = true, .describe = &describe};
+  return {.is_audited = true, .describe = &describe};
 }
 
 constexpr MethodRule Acknowledged(MethodRule rule) {
@@ -138,84 +138,45 @@ constexpr MethodRule Acknowledged(MethodRule rule) {
 }
 
 template <class Request>
-constexpr MethodRule kByKeys{.needs = Needs::kGrants, .check_keys = CheckSerialized<Request>};
+constexpr MethodRule kByKeys{.check_keys = CheckSerialized<Request>};
 template <class Request>
-constexpr MethodRule kByKeysAudited{.needs = Needs::kGrants,
-                                    .check_keys = CheckSerialized<Request>,
-                                    .is_audited = true,
-                                    .describe = AuditMessage<Request>};
+constexpr MethodRule kByKeysAudited{
+    .check_keys = CheckSerialized<Request>, .is_audited = true, .describe = AuditMessage<Request>};
 
 struct RpcRuleRow {
   RpcMethod method;
   MethodRule rule;
 };
 
-/// By number. The methods of StoreMethod have these rules in gRPC too.
-constexpr RpcRuleRow kRpcRules[] = {
-    {RpcOwnMethod::kEcho, kForUsers},
-    {KvMethod::kRegions, kForUsers},
-    {KvMethod::kIdentify, kForUsers},
+/// The methods that need more than their row of kMethodTable. Those of StoreMethod have these rules in gRPC too.
+constexpr RpcRuleRow kRpcChecks[] = {
     {KvMethod::kInitialise, Audited(AuditDecoded<InitialiseRequest>)},
-    {KvMethod::kMembers, kForUsers},
     {KvMethod::kChangeMembers, Audited(AuditDecoded<ChangeMembersRequest>)},
     {KvMethod::kTransferLeader, Audited(AuditDecoded<TransferLeaderRequest>)},
-    {KvMethod::kChecksum, kForAdmins},
-    {KvMethod::kStatus, kForUsers},
     {KvMethod::kCompactLog, Audited(AuditDecoded<ChecksumRequest>)},
     {KvMethod::kSplit, Audited(AuditDecoded<SplitRequest>)},
-    {PdMethod::kRegister, kForStores},
-    {PdMethod::kStoreHeartbeat, kForStores},
-    {PdMethod::kRegionHeartbeat, kForStores},
-    {PdMethod::kTimestamps, kForUsers},
-    {PdMethod::kIds, kForUsers},
-    {PdMethod::kOverview, kForAdmins},
     {PdMethod::kDrainStore, Audited(AuditNumber)},
     {PdMethod::kKeepStore, Audited(AuditNumber)},
     {PdMethod::kRemoveStore, Audited(AuditNumber)},
     {PdMethod::kChangeRegion, Audited(AuditRegionWish)},
     {PdAdminMethod::kCancel, Audited(AuditNumber)},
-    {PdAdminMethod::kOperators, kForAdmins},
-    {PdAdminMethod::kWhy, kForAdmins},
-    {PdAdminMethod::kShowStore, kForAdmins},
-    {PdAdminMethod::kGc, kForAdmins},
     {PdAdminMethod::kServiceSafePoint, Audited(AuditService)},
     {PdAdminMethod::kGcSafePoint, Audited(AuditNumber)},
-    {PdAdminMethod::kKeyspaces, kForUsers},
     {PdAdminMethod::kCreateKeyspace, Audited(AuditKeyspace)},
     {PdAdminMethod::kAdvanceTime, Audited(AuditNumber)},
     {PdAdminMethod::kDeleteKeyspace, Audited(AuditKeyspace)},
-    {PdAdminMethod::kJudgeMoment, kForUsers},
-    {PdAdminMethod::kKeyspaceLives, kForAdmins},
     {PdAdminMethod::kSkipRevisions, Audited(AuditNoArguments)},
-    {TxnDriverMethod::kWait, kForStores},
-    {TxnDriverMethod::kGarbage, kForStores},
-    {TxnDriverMethod::kReportGcBlockers, kForStores},
-    {TxnDriverMethod::kGcBlockers, kForAdmins},
-    {TrafficMethod::kReport, kForAdmins},
     {TrafficMethod::kLimit, Audited(AuditKeyLimit)},
-    {ClusterMethod::kInspect, kForAdmins},
     {ClusterMethod::kPrepareVersion, Audited(AuditMessage<clusterpb::PrepareVersionRequest>)},
     {ClusterMethod::kFinalizeVersion, Audited(AuditMessage<clusterpb::FinalizeVersionRequest>)},
-    {ClusterMethod::kRegisterStore, kForStores},
-    {ClusterMethod::kReportStore, kForStores},
     {ClusterMethod::kSettings, Audited(AuditMessage<clusterpb::Settings>)},
-    {ClusterMethod::kSpace, kForStores},
-    {ClusterMethod::kMerge, kForStores},
     {ClusterMethod::kCompact, Audited(AuditMessage<clusterpb::CompactRequest>)},
     {ClusterMethod::kLogLevel, Audited(AuditMessage<clusterpb::LogLevelRequest>)},
     {ClusterMethod::kMaintenance, Audited(AuditMessage<clusterpb::MaintenanceRequest>)},
-    {ClusterMethod::kForward, kForStores},
-    {ClusterMethod::kHistory, kForAdmins},
-    {ClusterMethod::kStateHash, kForAdmins},
-    {ClusterMethod::kEtcd, kForAdmins},
-    {ClusterMethod::kReportRegions, kForStores},
     {ClusterMethod::kAdopt, Audited(AuditMessage<clusterpb::AdoptRequest>)},
-    {RedisMethod::kTell, kForStores},
-    {RedisMethod::kPushes, kForStores},
-    {RedisMethod::kForward, kForStores},
     {AccessMethod::kRead, Audited(AuditMessage<accesspb::FetchRequest>)},
-    {AccessMethod::kChange, Acknowledged(kForAdmins)},  // The placement driver audits it, with its outcome.
-    {AccessMethod::kSync, Acknowledged(kForAdmins)},
+    {AccessMethod::kChange, Acknowledged({})},  // The placement driver audits it, with its outcome.
+    {AccessMethod::kSync, Acknowledged({})},
     {StoreMethod::kRawGet, kByKeys<kvrpcpb::RawGetRequest>},
     {StoreMethod::kRawBatchGet, kByKeys<kvrpcpb::RawBatchGetRequest>},
     {StoreMethod::kRawPut, Acknowledged(kByKeys<kvrpcpb::RawPutRequest>)},
@@ -229,8 +190,7 @@ constexpr RpcRuleRow kRpcRules[] = {
     {StoreMethod::kRawCompareAndSwap, kByKeys<kvrpcpb::RawCASRequest>},
     {StoreMethod::kRawChecksum, kByKeys<kvrpcpb::RawChecksumRequest>},
     {StoreMethod::kRawMutate,
-     Acknowledged(
-         {.needs = Needs::kGrants, .check_keys = CheckSerialized<kvrpcpb::PrewriteRequest, CheckRawMutations>})},
+     Acknowledged({.check_keys = CheckSerialized<kvrpcpb::PrewriteRequest, CheckRawMutations>})},
     {StoreMethod::kKvGet, kByKeys<kvrpcpb::GetRequest>},
     {StoreMethod::kKvBatchGet, kByKeys<kvrpcpb::BatchGetRequest>},
     {StoreMethod::kKvScan, kByKeys<kvrpcpb::ScanRequest>},
@@ -249,27 +209,20 @@ constexpr RpcRuleRow kRpcRules[] = {
     {StoreMethod::kUnsafeDestroyRange, kByKeysAudited<kvrpcpb::UnsafeDestroyRangeRequest>},
     {StoreMethod::kMvccGetByKey, kByKeys<kvrpcpb::MvccGetByKeyRequest>},
     {StoreMethod::kMvccGetByStartTs, kByKeys<kvrpcpb::MvccGetByStartTsRequest>},
-    {StoreMethod::kReadIndex, kForAdmins},
-    {StoreMethod::kGetStoreSafeTs, kForUsers},
     {StoreMethod::kGetLockWaitInfo, kByKeys<kvrpcpb::GetLockWaitInfoRequest>},
     {StoreMethod::kCoprocessor, kByKeys<coprocessor::Request>},
-    {StoreMethod::kExport, kForAdmins},
-    {StoreMethod::kPin, kForAdmins},
     {StoreMethod::kHoldPins, Audited(AuditMessage<backuppb::HoldPinsRequest>)},
     {StoreMethod::kFence, Audited(AuditFence)},
-    {StoreMethod::kIngest, kForAdmins},
-    {StoreMethod::kFindOccupied, kForAdmins},
-    {StoreMethod::kEraseIngested, kForAdmins},
     {StoreMethod::kChanges, kByKeys<feedpb::ChangesRequest>},
-    {StoreMethod::kConfirmTerms, kForStores},
 };
-static_assert(std::ranges::is_sorted(kRpcRules, {}, &RpcRuleRow::method), "rules are searched by number");
-static_assert(std::ranges::all_of(kMethodTable,
-                                  [](const MethodInfo& method) {
-                                    return std::ranges::binary_search(kRpcRules, RpcMethod(method.number), {},
-                                                                      &RpcRuleRow::method);
-                                  }),
-              "every method of api/methods.h needs a row in kRpcRules");
+
+/// The rules of all native methods, in the order of kMethodTable.
+constexpr auto kRpcRules = [] {
+  std::array<MethodRule, std::size(kMethodTable)> rules;
+  for (const RpcRuleRow& row : kRpcChecks) rules[FindMethod(row.method.number()) - kMethodTable] = row.rule;
+  for (size_t i = 0; i < rules.size(); ++i) rules[i].needs = kMethodTable[i].needs;
+  return rules;
+}();
 
 struct PathRuleRow {
   std::string_view path;
@@ -391,8 +344,9 @@ const MethodRule* FindPathRule(std::span<const PathRuleRow> rows, std::string_vi
 }  // namespace
 
 const MethodRule* RuleOfRpc(RpcMethod method) {
-  const RpcRuleRow* found = std::ranges::lower_bound(kRpcRules, method, {}, &RpcRuleRow::method);
-  return found == std::end(kRpcRules) || found->method != method ? nullptr : &found->rule;
+  if (method == RpcMethod(RpcOwnMethod::kEcho)) return &kForUsers;
+  const MethodInfo* const row = FindMethod(method.number());
+  return row == nullptr ? nullptr : &kRpcRules[row - kMethodTable];
 }
 
 const MethodRule* RuleOfGrpc(std::string_view path) {
@@ -413,14 +367,6 @@ const MethodRule* RuleOfGrpc(std::string_view path) {
 const MethodRule* RuleOfPage(std::string_view path) {
   const bool is_region = path.starts_with("/pd/api/v1/region/id/") || path.starts_with("/pd/api/v1//region/id/");
   return FindPathRule(kPageRules, is_region ? "/pd/api/v1/regions" : path);
-}
-
-std::set<RpcMethod> MethodsBetweenStores() {
-  std::set<RpcMethod> methods;
-  for (const RpcRuleRow& row : kRpcRules) {
-    if (row.rule.needs == Needs::kStore) methods.insert(row.method);
-  }
-  return methods;
 }
 
 }  // namespace orrery

@@ -1,25 +1,17 @@
 #pragma once
 
 #include <cstdint>
-#include <set>
 #include <string>
 #include <string_view>
 
+#include "api/methods.h"
 #include "api/rights.h"
 #include "runtime/rpc/rpc_types.h"
 
-/// Who may call what: the one table for native methods, gRPC methods and HTTP pages. Whatever has no row is refused.
+/// Who may call what. Native methods take that from api/methods.h, and get their key checks and audit records here.
+/// gRPC methods and HTTP pages have their rows here. Whatever has no row is refused.
 /// Redis commands are checked by the rows that they touch (server/redis/data/access.h). Nothing here suspends.
 namespace orrery {
-
-/// Stores may call everything that has a row.
-enum class Needs : uint8_t {
-  kNothing,  ///< Not even credentials.
-  kUser,     ///< Any user that exists.
-  kGrants,   ///< A user with grants for the request's keys (request_keys.h).
-  kAdmin,    ///< A cluster administrator.
-  kStore,
-};
 
 struct MethodRule {
   Needs needs = Needs::kStore;
@@ -39,8 +31,5 @@ const MethodRule* RuleOfRpc(RpcMethod method);
 const MethodRule* RuleOfGrpc(std::string_view path);
 /// `path`: of the status port, or of the placement driver's HTTP API.
 const MethodRule* RuleOfPage(std::string_view path);
-
-/// Those that need a store. A user's certificate does not permit them even where access control is off.
-std::set<RpcMethod> MethodsBetweenStores();
 
 }  // namespace orrery
