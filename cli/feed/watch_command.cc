@@ -28,8 +28,6 @@ namespace {
 
 constexpr Duration kIdleCheckpointEvery = seconds(1);
 constexpr Duration kWatchHoldRaisedEvery = minutes(1);
-/// A timeout that is noticed this late means that the process was suspended, and says nothing about the cluster.
-constexpr Duration kWatchPausedAfter = seconds(1);
 constexpr size_t kWatchOutputBytes = size_t{256} << 10;
 
 struct WatchArguments {
@@ -100,9 +98,7 @@ class Watcher {
     });
     watchpb::Event told;
     while (!feed.has_ended()) {
-      const Deadline deadline = session_.deadline();
-      Result<FeedBatch> batch = feed.Next(deadline);
-      if (batch.code() == StatusCode::kTimeout && Now() > deadline.at() + kWatchPausedAfter) continue;
+      Result<FeedBatch> batch = feed.Next(session_.deadline());
       ORRERY_RETURN_IF_ERROR(WithAdvice(batch.status()));
       for (FeedEvent& event : batch->events) {
         if (ToWatchEvent(options.scope, event, told)) output_ += WatchLine(told);
@@ -126,7 +122,7 @@ class Watcher {
     ORRERY_ASSIGN_OR_RETURN(const std::string saved,
                             arguments_.cursor_file.empty() ? std::string() : ReadCursorFile(arguments_.cursor_file));
     options.snapshot &= saved.empty();
-    ORRERY_ASSIGN_OR_RETURN(const Timestamp now, TakeTimestamp(pd_, session_.deadline()));
+    ORRERY_ASSIGN_OR_RETURN(const Timestamp now, pd_.GetTimestamp(session_.deadline()));
     const auto moment = [now](const std::string& text) {
       return text == "now" ? now : ParseMoment(text, PhysicalMs(now));
     };

@@ -9,6 +9,8 @@
 namespace orrery {
 namespace {
 
+constexpr Duration kSuspendedAfter = seconds(1);
+
 int64_t Read(clockid_t id) {
   timespec at{};
   ORRERY_ASSERT(clock_gettime(id, &at) == 0);
@@ -18,7 +20,13 @@ int64_t Read(clockid_t id) {
 }  // namespace
 
 Instant RealClock::FreshNow() {
-  return std::max(now_, Instant::FromNanos(Read(CLOCK_BOOTTIME)));
+  Instant now = std::max(now_, Instant::FromNanos(Read(CLOCK_BOOTTIME)) - skipped_);
+  if (!skips_suspensions_) return now;
+  if (now > std::max(last_read_, idle_until_) + kSuspendedAfter) {
+    skipped_ += now - last_read_;
+    now = last_read_;
+  }
+  return last_read_ = idle_until_ = now;
 }
 
 WallTime RealClock::WallNow() {

@@ -97,6 +97,9 @@ struct RealOptions {
   TlsOptions tls;
   /// SIGTERM and SIGINT ask the node to stop; one more, over a second later, ends the process with 130 or 143.
   bool handle_signals = false;
+  /// The clock leaves out the time for which the process is suspended, so that no timeout blames others for it. Only
+  /// for clients: a store's leases must expire meanwhile.
+  bool skips_suspensions = false;
   /// Key of Runtime::random; taken from the operating system when absent.
   std::optional<uint64_t> random_key;
   /// Whoever listens for streams at a key listens at its value instead: for addresses that others reach through NAT.
