@@ -1,6 +1,6 @@
 orrery_library(orrery_client
   SOURCES
-    admin_client.cc kv_client.cc kv_data.cc options.cc pd_client.cc region_cache.cc region_error.cc region_finder.cc
+    admin_client.cc caller.cc kv_client.cc kv_data.cc options.cc pd_client.cc region_cache.cc region_error.cc region_finder.cc
     request_sender.cc router.cc transaction.cc txn/acquire.cc txn/clear_locks.cc txn/commit.cc txn/compute.cc txn/failure.cc txn/lock_resolver.cc
     txn/region_caller.cc txn/snapshot.cc
     await_serving.cc manual_transaction.cc request_text.cc write_op.cc

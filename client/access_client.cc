@@ -5,11 +5,9 @@
 #include "api/access_policy.h"
 #include "api/cluster_api.h"
 #include "api/kv_api.h"
+#include "client/caller.h"
 #include "runtime/address_book.h"
-#include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
-#include "runtime/fiber/scheduler.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -17,7 +15,7 @@ namespace {
 
 /// exported := format(1) accesspb.Policy, length-prefixed; CRC-32C(4) of the policy
 constexpr uint8_t kAccessExportFormat = 1;
-constexpr Duration kSyncRetryPause = milliseconds(100);
+constexpr Duration kSyncPauseMax = milliseconds(100);
 
 Result<accesspb::Policy> DecodeAccessExport(ByteView exported) {
   constexpr std::string_view kWhat = "exported users and roles";
@@ -38,9 +36,6 @@ Result<accesspb::Policy> AccessClient::Read(Deadline deadline) {
   const Result<Bytes> answer = pd_.Ask(AccessMethod::kRead, Bytes(), deadline);
   // Its leader runs release 00001bd, so the cluster has version 1 and no users.
   if (answer.code() == StatusCode::kVersionMismatch) return accesspb::Policy();
-  if (answer.code() == StatusCode::kUnknownOutcome) {
-    return Status(StatusCode::kTimeout, std::string(answer.status().message()));
-  }
   ORRERY_RETURN_IF_ERROR(answer.status());
   ORRERY_ASSIGN_OR_RETURN(const auto response, ParseClusterMessage<accesspb::FetchResponse>(*answer));
   return response.snapshot().policy();
@@ -83,14 +78,11 @@ Result<std::vector<StoreId>> AccessClient::Processes(Deadline deadline) {
 AccessClient::Spread AccessClient::Sync(uint64_t revision, const std::vector<StoreId>& stores, Deadline deadline) {
   accesspb::SyncRequest request;
   request.set_revision(revision);
+  Caller caller(runtime_, rpc_, {.backoff_max = kSyncPauseMax});
   const auto ask = [&](StoreId store) -> Result<accesspb::SyncResponse> {
-    while (true) {
-      const Result<Bytes> answer =
-          rpc_.Call(Endpoint{NodeIdOf(store)}, AccessMethod::kSync, request.SerializeAsString(), deadline);
-      if (answer.ok()) return ParseClusterMessage<accesspb::SyncResponse>(*answer);
-      if (deadline.PassedAt(runtime_.clock.Now() + kSyncRetryPause)) return answer.status();
-      runtime_.scheduler.SleepFor(kSyncRetryPause);
-    }
+    ORRERY_ASSIGN_OR_RETURN(const Bytes answer,
+                            caller.Call(store, {AccessMethod::kSync, request.SerializeAsString()}, deadline));
+    return ParseClusterMessage<accesspb::SyncResponse>(answer);
   };
   std::vector<std::optional<bool>> enforces(stores.size());
   std::vector<Task> calls;

@@ -3,14 +3,16 @@
 #include <algorithm>
 #include <tuple>
 
-#include "client/backoff.h"
+#include "client/caller.h"
+#include "client/inspect.h"
 #include "runtime/address_book.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/change_scope.h"
 #include "runtime/fiber/mutex.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/task_group.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -40,13 +42,18 @@ bool HasGone(const std::vector<Member>& members, const Member& leaving) {
                       [&](const Member& member) { return member.peer == leaving.peer; });
 }
 
+/// Whether the region's state has refused a request, perhaps because of that request's own earlier attempt.
+bool MayBeOvertaken(const Status& status) {
+  return status.code() == StatusCode::kConflict || status.code() == StatusCode::kUnknownOutcome;
+}
+
 }  // namespace
 
 AdminClient::AdminClient(Runtime& runtime, RpcClient& rpc, KvClient& kv, RegionId region)
     : runtime_(runtime), rpc_(rpc), kv_(kv), region_(region) {}
 
 Result<Bytes> AdminClient::Ask(StoreId store, KvMethod method, const Bytes& request, Deadline deadline) {
-  RpcReply reply = rpc_.CallForReply(Endpoint{NodeIdOf(store)}, method, request, deadline);
+  RpcReply reply = Caller(runtime_, rpc_).CallOnce(store, {method, request}, deadline);
   if (!reply.status.ok()) {
     const std::optional<std::string> address = runtime_.addresses.Find(NodeIdOf(store));
     return reply.status.Wrap(KvMethodName(static_cast<uint16_t>(method)) + " of store " + ToString(store) +
@@ -76,13 +83,15 @@ Result<ChecksumResponse> AdminClient::ChecksumOf(StoreId store, RegionId region,
 }
 
 Result<IdentifyResponse> AdminClient::IdentifyUntil(StoreId store, Deadline deadline) {
-  while (true) {
-    const Instant now = runtime_.clock.Now();
-    Result<IdentifyResponse> identity = Identify(store, deadline.Earlier(Deadline::After(now, seconds(1))));
-    if (identity.ok()) return identity;
-    runtime_.scheduler.SleepUntil(deadline.Earlier(Deadline::After(runtime_.clock.Now(), kRetryEvery)).at());
-    if (deadline.PassedAt(runtime_.clock.Now())) return identity;  // It says more than one that is no longer sent.
-  }
+  IdentifyResponse identity;
+  ORRERY_RETURN_IF_ERROR(Retry(runtime_, Backoff::Every(kRetryEvery), deadline, [&]() -> NextTry {
+    Result<IdentifyResponse> answer =
+        Identify(store, deadline.Earlier(Deadline::After(runtime_.clock.Now(), seconds(1))));
+    if (!answer.ok()) return IsRetryable(answer.code()) ? NextTry::Later(answer.status()) : answer.status();
+    identity = *std::move(answer);
+    return Status::Ok();
+  }));
+  return identity;
 }
 
 Status AdminClient::Initialise(ClusterId cluster, const std::vector<Member>& stores, Deadline deadline) {
@@ -115,15 +124,8 @@ Result<bool> AdminClient::IsNewCluster(const std::vector<Member>& founders, cons
                                        Deadline deadline) {
   // The others first: a store that gets its replicas from a concurrent initialisation does so after the founders.
   const Deadline soon = deadline.Earlier(Deadline::After(runtime_.clock.Now(), seconds(1)));
-  std::vector<RpcCall> calls;
-  for (const StoreId store : others) {
-    calls.push_back(rpc_.CallAsync(Endpoint{NodeIdOf(store)}, KvMethod::kIdentify, Bytes(), soon));
-  }
   StoreId holder;
-  for (RpcCall& call : calls) {
-    const RpcReply reply = call.Get();
-    const Result<IdentifyResponse> identity =
-        reply.status.ok() ? Decode<IdentifyResponse>(reply.payload) : reply.status;
+  for (const auto& [store, identity] : IdentifyStores(runtime_, rpc_, others, soon)) {
     if (identity.ok() && identity->initialised) holder = identity->store;
   }
   for (const Member& founder : founders) {
@@ -182,19 +184,20 @@ Status AdminClient::ChangeMembers(std::vector<Member> add, std::vector<StoreId> 
     if (std::find(remove.begin(), remove.end(), member.store) == remove.end()) continue;
     if (!IsAmong(add, member)) leaving.push_back(member);
   }
+  ChangeScope changes;
   while (true) {
     ChangeMembersRequest request{.region = region_, .add = add, .remove = {}, .as_of = now.applied};
     for (const Member& member : leaving) request.remove.push_back(member.store);
     const Status status = kv_.Change(KvMethod::kChangeMembers, Encode(request), deadline);
-    if (status.code() != StatusCode::kConflict) return status;
+    if (!MayBeOvertaken(status) || deadline.PassedAt(runtime_.clock.Now())) return changes.Conclude(status);
     // By somebody else, or by us: an earlier leader may have begun.
     Result<MembersResponse> look = Members(deadline);
-    if (!look.ok()) return Status(StatusCode::kUnknownOutcome, look.status().ToString());
+    if (!look.ok()) return UnknownOutcome(look.status());
     now = *std::move(look);
     std::erase_if(leaving, [&](const Member& member) { return HasGone(now.members, member); });
     bool arrived = !now.joint;
     for (const Member& member : add) {
-      if (!IsAmong(now.members, member)) return status;  // It may have come and gone.
+      if (!IsAmong(now.members, member)) return changes.Conclude(status);  // It may have come and gone.
       arrived &= HasArrived(now.members, member);
     }
     if (arrived && leaving.empty()) return Status::Ok();
@@ -208,13 +211,13 @@ Status AdminClient::TransferLeader(StoreId to, Deadline deadline) {
 
 Status AdminClient::Split(const Bytes& row_key, RegionId id, Deadline deadline) {
   const std::vector<SplitPoint> points = {{.row_key = row_key, .id = id}};
-  while (true) {
+  ChangeScope changes;
+  return changes.Conclude(Retry(runtime_, Backoff::Every(kRetryEvery), deadline, [&]() -> NextTry {
     const Status status = kv_.ChangeAt(
         row_key, KvMethod::kSplit,
         [&](const Region& region) { return Encode(SplitRequest{.region = region.id, .points = points}); }, deadline);
-    if (status.code() != StatusCode::kConflict || deadline.PassedAt(runtime_.clock.Now())) return status;
-    runtime_.scheduler.SleepUntil(deadline.Earlier(Deadline::After(runtime_.clock.Now(), kRetryEvery)).at());
-  }
+    return MayBeOvertaken(status) ? NextTry::Later(status) : status;
+  }));
 }
 
 }  // namespace orrery

@@ -6,7 +6,7 @@
 #include "client/pd_client.h"
 #include "client/transaction.h"
 #include "runtime/clock.h"
-#include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -75,15 +75,10 @@ Status AwaitServing(Runtime& runtime, RpcClient& rpc, ClientOptions options, con
                     Deadline deadline) {
   options.backoff_max = std::max(options.backoff_min, kServingPoll);
   ServingProbe probe(runtime, rpc, options, drivers);
-  std::string missing;
-  do {
+  return Retry(runtime, Backoff::Every(kServingPoll), deadline, [&]() -> NextTry {
     const Status status = probe.Check(deadline);
-    if (status.ok()) return status;
-    // A check that the deadline cut short says less than the one before it.
-    if (missing.empty() || !deadline.PassedAt(runtime.clock.Now())) missing = status.message();
-    runtime.scheduler.SleepUntil(deadline.Earlier(Deadline::After(runtime.clock.Now(), kServingPoll)).at());
-  } while (!deadline.PassedAt(runtime.clock.Now()));
-  return Status(StatusCode::kUnavailable, std::move(missing));
+    return status.ok() ? status : NextTry::Later({StatusCode::kUnavailable, std::string(status.message())});
+  });
 }
 
 }  // namespace orrery

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "client/pd_client.h"
-#include "client/txn/lock_resolver.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/base/utc_text.h"
 #include "runtime/clock.h"
@@ -18,13 +17,10 @@ constexpr TunableDuration kGlanceInterval("timeout.client.history_check", second
 Result<Moment> CheckMoment(PdClient& pd, const Moment& moment, Deadline deadline) {
   const auto verdict = pd.Call<MomentVerdict>(PdAdminMethod::kJudgeMoment, EncodePd(moment), deadline);
   if (verdict.code() == StatusCode::kVersionMismatch && moment.era == 0) {
-    ORRERY_ASSIGN_OR_RETURN(const Timestamp now, TakeTimestamp(pd, deadline));
+    ORRERY_ASSIGN_OR_RETURN(const Timestamp now, pd.GetTimestamp(deadline));
     return Moment{.at = now, .keyspace = moment.keyspace};
   }
   if (verdict.code() == StatusCode::kVersionMismatch) return verdict.status().Wrap("this needs cluster version 4");
-  if (verdict.code() == StatusCode::kUnknownOutcome) {
-    return Status(StatusCode::kTimeout, std::string(verdict.status().message()));
-  }
   ORRERY_RETURN_IF_ERROR(verdict.status());
   if (verdict->is_contained == 0) {
     return Status(

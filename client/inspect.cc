@@ -1,6 +1,6 @@
 #include "client/inspect.h"
 
-#include "runtime/rpc/rpc_client.h"
+#include "client/caller.h"
 
 namespace orrery {
 
@@ -9,22 +9,24 @@ Result<clusterpb::ProcessInfo> ProcessInfoOf(const RpcReply& reply) {
   return ParseClusterMessage<clusterpb::ProcessInfo>(reply.payload);
 }
 
-ProcessInfos InspectProcesses(RpcClient& rpc, const std::set<StoreId>& stores, Deadline deadline) {
-  std::map<StoreId, RpcCall> calls;
-  for (const StoreId store : stores) {
-    calls[store] = rpc.CallAsync(Endpoint{NodeIdOf(store)}, ClusterMethod::kInspect, Bytes(), deadline);
-  }
-  ProcessInfos infos;
-  for (auto& [store, call] : calls) infos.emplace(store, ProcessInfoOf(call.Get()));
-  return infos;
+ProcessInfos InspectProcesses(Runtime& runtime, RpcClient& rpc, const std::set<StoreId>& stores, Deadline deadline) {
+  return Caller(runtime, rpc)
+      .CallAll(stores, {ClusterMethod::kInspect}, deadline, ParseClusterMessage<clusterpb::ProcessInfo>);
 }
 
-Status PrepareVersion(RpcClient& rpc, const StoreLife& process, uint32_t version, Deadline deadline) {
+std::map<StoreId, Result<IdentifyResponse>> IdentifyStores(Runtime& runtime, RpcClient& rpc,
+                                                           const std::vector<StoreId>& stores, Deadline deadline) {
+  return Caller(runtime, rpc).CallAll(stores, {KvMethod::kIdentify}, deadline, Decode<IdentifyResponse>);
+}
+
+Status PrepareVersion(Runtime& runtime, RpcClient& rpc, const StoreLife& process, uint32_t version, Deadline deadline) {
   clusterpb::PrepareVersionRequest request;
   request.set_incarnation(process.incarnation.value());
   request.set_version(version);
-  const Endpoint to{NodeIdOf(process.store)};
-  const Status status = rpc.Call(to, ClusterMethod::kPrepareVersion, request.SerializeAsString(), deadline).status();
+  const Status status =
+      Caller(runtime, rpc)
+          .CallOnce(process.store, {ClusterMethod::kPrepareVersion, request.SerializeAsString()}, deadline)
+          .status;
   if (status.code() != StatusCode::kVersionMismatch) return status.Wrap("store " + ToString(process.store));
   return Status(status.code(), status.reason(),
                 "store " + ToString(process.store) + " runs a program that does not support cluster version " +

@@ -11,6 +11,7 @@
 #include "client/pd_client.h"
 #include "client/txn/region_caller.h"
 #include "runtime/base/status_wire.h"
+#include "runtime/fiber/change_scope.h"
 
 namespace orrery {
 namespace {
@@ -89,16 +90,18 @@ Result<KeyspaceList> DeleteKeyspace(Runtime& runtime, RpcClient& rpc, PdClient& 
     return Status(StatusCode::kInvalidArgument, "the default keyspace cannot be deleted");
   // With the number 0 nothing is deleted. It shows whether the request is known, and allowed to this user.
   const Bytes trial = EncodePd(KeyspaceOverview{.name = keyspace.name});
-  const Status tried = pd.Ask(PdAdminMethod::kDeleteKeyspace, trial, next_deadline()).status();
+  const Status tried = pd.Ask({PdAdminMethod::kDeleteKeyspace, trial, MethodEffect::kRead}, next_deadline()).status();
   if (tried.code() != StatusCode::kNotFound) ORRERY_RETURN_IF_ERROR(tried);
   ORRERY_ASSIGN_OR_RETURN(const Moment present, CheckMoment(pd, {}, next_deadline()));
   const bool has_eras = present.era != 0;
   KvClient kv(runtime, rpc, options);
   RegionCaller regions(runtime, rpc, std::move(options));
-  if (has_eras) ORRERY_RETURN_IF_ERROR(CloseKeyspace(regions, next_deadline));
-  ORRERY_RETURN_IF_ERROR(EraseRawKeys(kv, has_eras, next_deadline));
-  ORRERY_RETURN_IF_ERROR(EraseTransactionalKeys(regions, next_deadline));
-  return pd.Call<KeyspaceList>(PdAdminMethod::kDeleteKeyspace, EncodePd(keyspace), next_deadline());
+  return AsOneChange([&]() -> Result<KeyspaceList> {
+    if (has_eras) ORRERY_RETURN_IF_ERROR(CloseKeyspace(regions, next_deadline));
+    ORRERY_RETURN_IF_ERROR(EraseRawKeys(kv, has_eras, next_deadline));
+    ORRERY_RETURN_IF_ERROR(EraseTransactionalKeys(regions, next_deadline));
+    return pd.Call<KeyspaceList>(PdAdminMethod::kDeleteKeyspace, EncodePd(keyspace), next_deadline());
+  });
 }
 
 }  // namespace orrery

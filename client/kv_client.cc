@@ -1,8 +1,10 @@
 #include "client/kv_client.h"
 
+#include "api/access_denied.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 
@@ -44,16 +46,13 @@ Result<std::shared_ptr<Session>> KvClient::AwaitRoom(const Bytes& row_key, Deadl
   const auto outdated = [this] {
     return session_ == nullptr || runtime_.clock.Now() - session_->began() > kSessionAge.Get();
   };
-  Backoff backoff = sender_.NewBackoff();
   while (true) {
     if (outdated()) {
       const KeyPlace place{.row_key = row_key};
-      const Status told = sender_.regions().Find(place, deadline);
-      if (!told.ok()) {
-        sender_.Pause(backoff, deadline);  // First: an attempt that comes too late has nothing to tell.
-        if (deadline.PassedAt(runtime_.clock.Now())) return DeadlinePassed(told);
-        continue;
-      }
+      ORRERY_RETURN_IF_ERROR(Retry(runtime_, sender_.NewBackoff(), deadline, [&]() -> NextTry {
+        const Status told = outdated() ? sender_.regions().Find(place, deadline) : Status::Ok();
+        return told.ok() || IsAccessDenied(told) ? told : NextTry::Later(DeadlinePassed(told));
+      }));
       // The last one was forgotten, perhaps because the store that told its time is behind the region.
       const RequestSender::Route route = sender_.regions().known().Find(place);
       if (session_ == nullptr && sessions_ > 0 && route != nullptr) {
@@ -81,18 +80,18 @@ Result<Bytes> KvClient::Read(KvMethod method, const Bytes& request, Deadline dea
   const bool lacks_region = method == KvMethod::kMembers && request.empty();
   Outcome outcome = sender_.SendToFirstRegion(
       method, lacks_region ? Encode(ChecksumRequest{.region = kFirstRegion}) : request, deadline);
-  ORRERY_RETURN_IF_ERROR(ReadStatus(outcome.status));
+  ORRERY_RETURN_IF_ERROR(ReadStatus(outcome.Verdict()));
   return std::move(outcome.payload);
 }
 
 Status KvClient::Change(KvMethod method, const Bytes& request, Deadline deadline) {
-  return sender_.SendToFirstRegion(method, request, deadline).status;
+  return sender_.SendToFirstRegion(method, request, deadline).Verdict();
 }
 
 Status KvClient::ChangeAt(const Bytes& row_key, KvMethod method, FunctionRef<Bytes(const Region&)> request_for,
                           Deadline deadline) {
   const auto encode = [&](const RequestSender::Attempt& to) { return std::optional(request_for(to.region)); };
-  return sender_.SendToPlace(KeyPlace{.row_key = row_key}, {.method = method, .encode = encode}, deadline).status;
+  return sender_.SendToPlace(KeyPlace{.row_key = row_key}, {.method = method, .encode = encode}, deadline).Verdict();
 }
 
 }  // namespace orrery

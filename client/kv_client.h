@@ -8,7 +8,6 @@
 #include "api/kv_api.h"
 #include "api/proto/kvrpcpb.pb.h"
 #include "api/service.h"
-#include "client/backoff.h"
 #include "client/kv_types.h"
 #include "client/options.h"
 #include "client/region_error.h"

@@ -7,6 +7,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/base/status_wire.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/change_scope.h"
 #include "runtime/runtime.h"
 
 // The raw methods of stores, as API V2 has them: keys go with mode and keyspace in front.
@@ -18,8 +19,6 @@ using raw_keys::PlainBorder;
 using raw_keys::PlainRange;
 
 constexpr size_t kPrefixBytes = 4;
-/// Reading a whole region takes longer than a point read.
-constexpr Duration kChecksumPatience = seconds(30);
 
 Status CheckOrder(ByteView start, const std::optional<Bytes>& end) {
   if (!end || *end >= start) return Status::Ok();
@@ -131,7 +130,7 @@ KvClient::Outcome KvClient::Ask(const KeyPlace& place, StoreMethod method, Reque
 template <class Request, class Response>
 Status KvClient::ReadRows(const KeyPlace& place, StoreMethod method, Request& request, Response& response, Fits fits,
                           Deadline deadline, Duration patience) {
-  return ReadStatus(Ask(place, method, request, response, fits, deadline, patience).status);
+  return Ask(place, method, request, response, fits, deadline, patience).Verdict();
 }
 
 Result<std::optional<Bytes>> KvClient::Get(Bytes key, Deadline deadline) {
@@ -271,8 +270,7 @@ Result<RangeChecksum> KvClient::ChecksumInSteps(Bytes start, std::optional<Bytes
       return true;
     };
     kvrpcpb::RawChecksumResponse part;
-    ORRERY_RETURN_IF_ERROR(
-        ReadRows(place, StoreMethod::kRawChecksum, request, part, note, next_deadline(), kChecksumPatience));
+    ORRERY_RETURN_IF_ERROR(ReadRows(place, StoreMethod::kRawChecksum, request, part, note, next_deadline()));
     sum.checksum ^= part.checksum();
     sum.pairs += part.total_kvs();
     sum.bytes += part.total_bytes();
@@ -560,7 +558,8 @@ Status KvClient::DeleteRangeInSteps(Bytes start, std::optional<Bytes> end, Funct
   Bytes next_row = range.first_row;
   Duration patience = {};
   Deadline deadline = next_deadline();
-  for (bool some_took_effect = false;; some_took_effect = true) {
+  ChangeScope portions;
+  while (true) {
     Region asked;
     const auto note = [&](const Region& region) {
       asked = region;
@@ -569,8 +568,7 @@ Status KvClient::DeleteRangeInSteps(Bytes start, std::optional<Bytes> end, Funct
     kvrpcpb::RawDeleteRangeResponse response;
     const Status status =
         WriteRows({next_row}, StoreMethod::kRawDeleteRange, request, response, note, deadline, patience);
-    if (!status.ok() && some_took_effect) return Status(StatusCode::kUnknownOutcome, status.ToString());
-    ORRERY_RETURN_IF_ERROR(status);
+    ORRERY_RETURN_IF_ERROR(portions.Conclude(status));
     if (!response.more() && range.EndsIn(asked)) return Status::Ok();
     // A store cannot tell a repeated request how far the first one came. One that is slower than the attempts would
     // be asked for the same portion until the deadline.

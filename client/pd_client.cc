@@ -3,15 +3,10 @@
 #include <algorithm>
 #include <iterator>
 
-#include "api/access_denied.h"
-#include "client/backoff.h"
-#include "client/options.h"
 #include "runtime/address_book.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
-#include "runtime/fiber/scheduler.h"
 #include "runtime/network.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -21,56 +16,28 @@ constexpr Duration kBackoffMin = milliseconds(10);
 constexpr Duration kBackoffMax = milliseconds(500);
 constexpr Duration kEagerBackoffMax = milliseconds(50);
 
-/// Whether the effect of a request can be the reason why its repetition is refused.
-bool MayContradictItself(RpcMethod method) {
-  return method == RpcMethod(PdAdminMethod::kCreateKeyspace) || method == RpcMethod(PdAdminMethod::kCancel) ||
-         method == RpcMethod(PdMethod::kChangeRegion);
+Duration TunePdAttempt(Duration usual) {
+  const TunableDuration timeout("timeout.client.pd_attempt", usual, milliseconds(10));
+  return timeout.Get();
 }
 
 }  // namespace
 
 PdClient::PdClient(Runtime& runtime, RpcClient& rpc, std::vector<StoreId> members)
-    : runtime_(runtime), rpc_(rpc), router_(std::move(members), runtime.addresses) {}
+    : runtime_(runtime),
+      caller_(runtime, rpc, {.backoff_min = kBackoffMin, .backoff_max = kBackoffMax}),
+      router_(std::move(members), runtime.addresses) {}
 
-Result<Bytes> PdClient::Ask(RpcMethod method, const Bytes& request, Deadline deadline) {
-  Backoff backoff(kBackoffMin, eager_ ? kEagerBackoffMax : kBackoffMax,
-                  runtime_.random.Split("pd backoff").Split(++asked_));
-  bool maybe_done = false;
-  size_t timeouts = 0;
-  while (true) {
-    const StoreId target = router_.Target();
-    const TunableDuration patience("timeout.client.pd_attempt",
-                                   ClientOptions().AttemptTimeout(timeouts, request.size()), milliseconds(10));
-    const Deadline attempt = Deadline::After(runtime_.clock.Now(), patience.Get());
-    RpcReply reply = rpc_.CallForReply(Endpoint{NodeIdOf(target)}, method, request, deadline.Earlier(attempt));
-    if (attempt.PassedAt(runtime_.clock.Now())) ++timeouts;
-    const StatusCode code = reply.status.code();
-    if (code == StatusCode::kOk) {
-      router_.Confirm(target);
-      return std::move(reply.payload);
-    }
-    maybe_done |= code == StatusCode::kUnknownOutcome;
-    // An earlier attempt may have been allowed, had room, or reached a member of a newer release.
-    const bool is_refusal =
-        IsAccessDenied(reply.status) || code == StatusCode::kVersionMismatch || code == StatusCode::kNoSpace;
-    if (maybe_done && is_refusal) return Status(StatusCode::kUnknownOutcome, reply.status.ToString());
-    if (!IsRetryable(code) && code != StatusCode::kUnknownOutcome) {
-      if (!maybe_done || !MayContradictItself(method)) return reply.status;
-      return Status(StatusCode::kUnknownOutcome,
-                    "an attempt whose answer was lost may have succeeded; the next one got " + reply.status.ToString());
-    }
-    if (code != StatusCode::kBusy && !reply.answered) {
-      router_.Miss(target);
-    } else if (code != StatusCode::kBusy) {
-      const Result<ErrorDetail> hint = Decode<ErrorDetail>(reply.payload);
-      router_.Reject(target, hint.ok() ? std::optional(*hint) : std::nullopt);
-    }
-    if (deadline.PassedAt(runtime_.clock.Now())) {
-      return Status(maybe_done ? StatusCode::kUnknownOutcome : StatusCode::kTimeout,
-                    "the placement driver did not answer in time; last answer " + reply.status.ToString());
-    }
-    runtime_.scheduler.SleepUntil(deadline.Earlier(Deadline::After(runtime_.clock.Now(), backoff.Next())).at());
-  }
+Result<Bytes> PdClient::Ask(CallRequest request, Deadline deadline) {
+  request.tune_timeout = TunePdAttempt;
+  Result<Bytes> answer = caller_.Call(router_, request, deadline);
+  const bool is_open = answer.code() == StatusCode::kTimeout || answer.code() == StatusCode::kUnknownOutcome;
+  if (!is_open || !deadline.PassedAt(runtime_.clock.Now())) return answer;
+  return answer.status().Wrap("the placement driver did not answer in time");
+}
+
+void PdClient::set_eager(bool eager) {
+  caller_.set_backoff_max(eager ? kEagerBackoffMax : kBackoffMax);
 }
 
 void PdClient::Learn(const std::vector<StoreId>& members) {

@@ -4,15 +4,12 @@
 
 #include "api/pd_api.h"
 #include "api/timestamp.h"
-#include "client/router.h"
+#include "client/caller.h"
 #include "runtime/fiber/future.h"
 #include "runtime/fiber/mutex.h"
 #include "runtime/rpc/rpc_types.h"
 
 namespace orrery {
-
-class RpcClient;
-struct Runtime;
 
 /// Talks to the placement driver: finds who leads it among its members, and asks again until the deadline. Many fibers
 /// may share one. All functions suspend. Errors besides those of the placement driver: kTimeout, and kUnknownOutcome
@@ -37,10 +34,13 @@ class PdClient {
     return DecodePd<Answer>(answer);
   }
   /// The answer as it came.
-  Result<Bytes> Ask(RpcMethod method, const Bytes& request, Deadline deadline);
+  Result<Bytes> Ask(RpcMethod method, const Bytes& request, Deadline deadline) {
+    return Ask({method, request}, deadline);
+  }
+  Result<Bytes> Ask(CallRequest request, Deadline deadline);
 
   /// While set, retries follow each other quickly: for a process that waits for its cluster to be initialised.
-  void set_eager(bool eager) { eager_ = eager; }
+  void set_eager(bool eager);
   /// Further processes that hold the placement driver.
   void Learn(const std::vector<StoreId>& members);
   /// The same with their addresses.
@@ -57,12 +57,10 @@ class PdClient {
   class Fetch;
 
   Runtime& runtime_;
-  RpcClient& rpc_;
+  Caller caller_;
   Router router_;
-  uint64_t asked_ = 0;
   std::vector<Promise<Timestamp>> waiting_;  ///< For timestamps of the next request.
   bool fetching_ = false;
-  bool eager_ = false;
   Condition fetched_{"timestamps"};
 };
 

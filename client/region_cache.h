@@ -23,6 +23,8 @@ class RegionCache {
   struct Route {
     Region region;
     Router router;  ///< Over its members.
+    /// The attempts of all requests that no member has answered, since one last served a request or named its leader.
+    size_t unanswered = 0;
   };
 
   explicit RegionCache(AddressBook& addresses) : addresses_(addresses) {}

@@ -3,9 +3,8 @@
 #include <algorithm>
 
 #include "api/service.h"
+#include "client/caller.h"
 #include "runtime/clock.h"
-#include "runtime/network.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -27,8 +26,9 @@ RegionFinder::RegionFinder(Runtime& runtime, RpcClient& rpc, std::vector<StoreId
 Status RegionFinder::Ask(StoreId store, const RegionsRequest& request, Deadline deadline) {
   const size_t timeouts = timeouts_;
   const Deadline attempt = Deadline::After(runtime_.clock.Now(), attempts_.AttemptTimeout(timeouts, 0));
-  const Result<Bytes> payload =
-      rpc_.Call(Endpoint{NodeIdOf(store)}, KvMethod::kRegions, Encode(request), deadline.Earlier(attempt));
+  const Result<Bytes> payload = Caller(runtime_, rpc_)
+                                    .CallOnce(store, {KvMethod::kRegions, Encode(request)}, deadline.Earlier(attempt))
+                                    .ToResult();
   if (attempt.PassedAt(runtime_.clock.Now())) timeouts_ = timeouts + 1;
   ORRERY_RETURN_IF_ERROR(payload.status());
   timeouts_ = 0;

@@ -1,12 +1,14 @@
 #include "client/settings_client.h"
 
 #include "api/cluster_api.h"
+#include "runtime/fiber/change_scope.h"
 
 namespace orrery {
 namespace {
 
 Result<clusterpb::Settings> AskSettings(PdClient& pd, const clusterpb::Settings& request, Deadline deadline) {
-  const Result<Bytes> answer = pd.Ask(ClusterMethod::kSettings, request.SerializeAsString(), deadline);
+  const MethodEffect effect = request.settings().empty() ? MethodEffect::kRead : MethodEffect::kIdempotent;
+  const Result<Bytes> answer = pd.Ask({ClusterMethod::kSettings, request.SerializeAsString(), effect}, deadline);
   if (answer.ok()) return ParseClusterMessage<clusterpb::Settings>(*answer);
   if (answer.code() != StatusCode::kVersionMismatch) return answer.status();
   return Status(answer.code(), answer.status().reason(),
@@ -34,14 +36,13 @@ Result<ClusterSettings> ChangeSettings(PdClient& pd, const ClusterSettings& chan
     setting.set_name(name);
     setting.set_value(value);
   }
-  for (bool may_be_applied = false;; may_be_applied = true) {
+  // The change that outdates an attempt may be a copy of it whose answer was lost.
+  ChangeScope attempts;
+  do {
     request.set_revision(answer.revision());
-    Result<clusterpb::Settings> next = AskSettings(pd, request, deadline);
-    // The change that outdated the last attempt may have been a copy of it whose answer was lost.
-    if (may_be_applied && !next.ok()) return Status(StatusCode::kUnknownOutcome, std::string(next.status().message()));
-    ORRERY_ASSIGN_OR_RETURN(answer, std::move(next));
-    if (!answer.outdated()) return SettingsByName(answer);
-  }
+    ORRERY_ASSIGN_OR_RETURN(answer, attempts.Conclude(AskSettings(pd, request, deadline)));
+  } while (answer.outdated());
+  return SettingsByName(answer);
 }
 
 }  // namespace orrery

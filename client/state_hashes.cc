@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "api/cluster_api.h"
+#include "client/caller.h"
 #include "runtime/clock.h"
-#include "runtime/fiber/scheduler.h"
-#include "runtime/rpc/rpc_client.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -18,12 +18,13 @@ constexpr Duration kHashAnswerTimeout = seconds(3);
 constexpr Duration kFirstHashPause = milliseconds(10);
 constexpr Duration kHashPauseMax = milliseconds(500);
 
-RpcCall AskForHash(Runtime& runtime, RpcClient& rpc, HashedEntry entry, StoreId store, Deadline deadline) {
+PendingCall AskForHash(Runtime& runtime, RpcClient& rpc, HashedEntry entry, StoreId store, Deadline deadline) {
   clusterpb::StateHashRequest request;
   request.set_region(entry.region.value());
   request.set_index(entry.index.value());
-  return rpc.CallAsync(Endpoint{NodeIdOf(store)}, ClusterMethod::kStateHash, request.SerializeAsString(),
-                       deadline.Earlier(Deadline::After(runtime.clock.Now(), kHashAnswerTimeout)));
+  return Caller(runtime, rpc)
+      .Start(store, {ClusterMethod::kStateHash, request.SerializeAsString()},
+             deadline.Earlier(Deadline::After(runtime.clock.Now(), kHashAnswerTimeout)));
 }
 
 Result<ChecksumResponse> HashIn(const RpcReply& reply) {
@@ -38,10 +39,10 @@ Result<ChecksumResponse> HashIn(const RpcReply& reply) {
 /// Nullopt unless one of `stores` leads and all know the request.
 std::optional<LogIndex> BeginHashing(Runtime& runtime, RpcClient& rpc, RegionId region, std::span<const StoreId> stores,
                                      Deadline deadline) {
-  std::vector<RpcCall> calls;
+  std::vector<PendingCall> calls;
   for (const StoreId store : stores) calls.push_back(AskForHash(runtime, rpc, {region, LogIndex()}, store, deadline));
   std::optional<LogIndex> index;
-  for (RpcCall& call : calls) {
+  for (PendingCall& call : calls) {
     const Result<ChecksumResponse> begun = HashIn(call.Get());
     if (begun.code() == StatusCode::kVersionMismatch) return std::nullopt;
     if (begun.ok()) index = begun->applied;
@@ -56,20 +57,24 @@ void CollectStateHashes(Runtime& runtime, RpcClient& rpc, HashedEntry entry, std
   ORRERY_ASSERT(entry.index != LogIndex());
   std::vector<size_t> open(stores.size());
   std::iota(open.begin(), open.end(), size_t{0});
-  for (Duration pause = kFirstHashPause;; pause = std::min(2 * pause, kHashPauseMax)) {
-    std::vector<std::pair<size_t, RpcCall>> calls;
+  const Status busy = Retry(runtime, {kFirstHashPause, kHashPauseMax}, deadline, [&]() -> NextTry {
+    std::vector<std::pair<size_t, PendingCall>> calls;
     for (const size_t i : std::exchange(open, {}))
       calls.emplace_back(i, AskForHash(runtime, rpc, entry, stores[i], deadline));
+    Status refusal;
     for (auto& [i, call] : calls) {
       const Result<ChecksumResponse> answer = HashIn(call.Get());
-      if (answer.code() == StatusCode::kBusy && !deadline.PassedAt(runtime.clock.Now() + 2 * pause)) {
+      if (answer.code() == StatusCode::kBusy) {
         open.push_back(i);
+        refusal = answer.status();
       } else if (!take(i, answer)) {
-        return;
+        return Status::Ok();
       }
     }
-    if (open.empty()) return;
-    runtime.scheduler.SleepFor(pause);
+    return open.empty() ? Status::Ok() : NextTry::Later(refusal);
+  });
+  for (size_t i = 0; !busy.ok() && i < open.size(); ++i) {
+    if (!take(open[i], busy)) return;
   }
 }
 
@@ -80,7 +85,7 @@ Result<std::vector<ChecksumResponse>> ChecksumReplicas(Runtime& runtime, RpcClie
   const auto take = [&](size_t i, const Result<ChecksumResponse>& answer) {
     if (answer.ok()) checksums[i] = *answer;
     // It was busy with another hash, has received a snapshot, or is gone. Nothing was changed.
-    failure = answer.code() == StatusCode::kCompacted || answer.code() == StatusCode::kUnknownOutcome
+    failure = answer.code() == StatusCode::kCompacted || answer.code() == StatusCode::kTimeout
                   ? Status(StatusCode::kUnavailable, std::string(answer.status().message()))
                   : answer.status();
     failure = failure.Wrap("Checksum of store " + ToString(stores[i]));
@@ -89,15 +94,10 @@ Result<std::vector<ChecksumResponse>> ChecksumReplicas(Runtime& runtime, RpcClie
   if (const std::optional<LogIndex> index = BeginHashing(runtime, rpc, region, stores, deadline)) {
     CollectStateHashes(runtime, rpc, {region, *index}, stores, deadline, take);
   } else {
-    std::vector<RpcCall> calls;
-    const Bytes request = Encode(ChecksumRequest{.region = region});
-    for (const StoreId store : stores) {
-      calls.push_back(rpc.CallAsync(Endpoint{NodeIdOf(store)}, KvMethod::kChecksum, request, deadline));
-    }
-    for (size_t i = 0; i < calls.size() && failure.ok(); ++i) {
-      const RpcReply reply = calls[i].Get();
-      take(i, reply.ok() ? Decode<ChecksumResponse>(reply.payload) : reply.status);
-    }
+    const auto answers = Caller(runtime, rpc)
+                             .CallAll(stores, {KvMethod::kChecksum, Encode(ChecksumRequest{.region = region})},
+                                      deadline, Decode<ChecksumResponse>);
+    for (size_t i = 0; i < stores.size() && failure.ok(); ++i) take(i, answers.at(stores[i]));
   }
   ORRERY_RETURN_IF_ERROR(failure);
   return checksums;

@@ -2,13 +2,12 @@
 
 #include "api/access_denied.h"
 #include "api/methods.h"
+#include "client/caller.h"
 #include "client/router.h"
 #include "runtime/address_book.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
-#include "runtime/network.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -18,9 +17,11 @@ constexpr Duration kTrackingInterval = seconds(2);
 
 Status LearnAddressesFrom(Runtime& runtime, RpcClient& rpc, StoreId store) {
   // A lookup of an empty range is answered with all stores. Stores up to 0.2.0 may name none.
-  ORRERY_ASSIGN_OR_RETURN(const Bytes payload, rpc.Call(Endpoint{NodeIdOf(store)}, KvMethod::kRegions,
-                                                        Encode(RegionsRequest{.begin = "r", .end = "r"}),
-                                                        Deadline::After(runtime.clock.Now(), kTrackingInterval)));
+  ORRERY_ASSIGN_OR_RETURN(const Bytes payload,
+                          Caller(runtime, rpc)
+                              .CallOnce(store, {KvMethod::kRegions, Encode(RegionsRequest{.begin = "r", .end = "r"})},
+                                        Deadline::After(runtime.clock.Now(), kTrackingInterval))
+                              .ToResult());
   ORRERY_ASSIGN_OR_RETURN(const RegionsResponse response, Decode<RegionsResponse>(payload));
   for (const StoreAddress& each : response.stores) runtime.addresses.AddFallback(NodeIdOf(each.store), each.address);
   return Status::Ok();

@@ -341,16 +341,20 @@ TransactionClient::TransactionClient(Runtime& runtime, RpcClient& rpc, PdClient&
       parts_{.runtime = runtime, .pd = pd, .regions = regions_, .resolver = resolver_, .behind = behind_} {}
 
 Result<Timestamp> TransactionClient::Now(Deadline deadline) {
-  return TakeTimestamp(parts_.pd, deadline);
+  return parts_.pd.GetTimestamp(deadline);
 }
 
 Result<Timestamp> TransactionClient::Settle(Timestamp start, const Bytes& key, Deadline deadline) {
-  for (Backoff backoff = regions_.NewBackoff();; regions_.Pause(backoff, deadline)) {
+  Timestamp commit;
+  ORRERY_RETURN_IF_ERROR(regions_.Retry(deadline, [&]() -> NextTry {
     ORRERY_ASSIGN_OR_RETURN(const auto found, SettleKey(regions_, start, key, deadline));
-    if (found.locks().empty()) return Timestamp(found.commit_ts());
+    commit = Timestamp(found.commit_ts());
+    if (found.locks().empty()) return Status::Ok();
     const Status resolved = resolver_.ForceResolve({found.locks(0)}, deadline);
     if (resolved.code() != StatusCode::kBusy) ORRERY_RETURN_IF_ERROR(resolved);
-  }
+    return NextTry::Later(DeadlinePassed(resolved));
+  }));
+  return commit;
 }
 
 Result<std::unique_ptr<Transaction>> TransactionClient::Begin(const TransactionOptions& options, Deadline deadline) {

@@ -4,7 +4,7 @@
 
 #include "client/inspect.h"
 #include "runtime/clock.h"
-#include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -81,7 +81,7 @@ Result<UpgradeStatus> UpgradeClient::Show(Deadline deadline) {
   for (const Member& member : members.members) stores.insert(member.store);
   UpgradeStatus status{.version = members.cluster_version, .processes = {}};
   const Deadline soon = deadline.Earlier(Deadline::After(runtime_.clock.Now(), kInspectTimeout));
-  for (const auto& [store, info] : InspectProcesses(admin_.rpc(), stores, soon)) {
+  for (const auto& [store, info] : InspectProcesses(runtime_, admin_.rpc(), stores, soon)) {
     status.processes.push_back(DescribeProcess(store, info));
   }
   return status;
@@ -94,7 +94,7 @@ Status UpgradeClient::Commit(const UpgradeStatus& status, Deadline deadline) {
   request.set_version(kClusterVersion);
   for (const UpgradeProcess& process : status.processes) {
     ORRERY_RETURN_IF_ERROR(
-        PrepareVersion(admin_.rpc(), {process.store, process.incarnation}, kClusterVersion, deadline));
+        PrepareVersion(runtime_, admin_.rpc(), {process.store, process.incarnation}, kClusterVersion, deadline));
     clusterpb::Process& prepared = *request.add_prepared();
     prepared.set_store(process.store.value());
     prepared.set_incarnation(process.incarnation.value());
@@ -105,7 +105,7 @@ Status UpgradeClient::Commit(const UpgradeStatus& status, Deadline deadline) {
 
 Status UpgradeClient::Finalize(Deadline deadline) {
   bool begun = false;
-  while (true) {
+  return Retry(runtime_, Backoff::Every(kFinalizeRetry), deadline, [&]() -> NextTry {
     const Result<UpgradeStatus> status = Show(deadline);
     // Without a placement driver there is no record: the members' directories are all there is.
     const bool done = status.ok() && status->version >= kClusterVersion &&
@@ -119,11 +119,10 @@ Status UpgradeClient::Finalize(Deadline deadline) {
       begun = true;
       problem = Commit(*status, deadline);
       if (problem.ok() && pd_ != nullptr) return problem;
-      if (problem.ok()) continue;
+      if (problem.ok()) return NextTry::Now(Unfinished(DeadlinePassed(problem)));
     }
-    runtime_.scheduler.SleepUntil(deadline.Earlier(Deadline::After(runtime_.clock.Now(), kFinalizeRetry)).at());
-    if (deadline.PassedAt(runtime_.clock.Now())) return Unfinished(problem);
-  }
+    return NextTry::Later(Unfinished(problem));
+  });
 }
 
 }  // namespace orrery

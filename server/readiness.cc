@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "runtime/clock.h"
-#include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/runtime.h"
 #include "server/store/links/link_table.h"
 #include "server/store/store_agent.h"
@@ -41,11 +41,13 @@ std::string Readiness::Problem() {
   Runtime& runtime = parts_.runtime;
   const Deadline grace = Deadline::After(runtime.clock.Now(), kReadinessGrace);
   const Deadline deadline = Deadline::After(runtime.clock.Now(), kReadinessTimeout);
-  while (true) {
-    std::string problem = parts_.pd == nullptr ? ProblemWithoutDriver() : ProblemWithDriver(deadline);
-    if (problem.empty() || grace.PassedAt(runtime.clock.Now())) return problem;
-    runtime.scheduler.SleepFor(kReadinessPoll);
-  }
+  std::string problem;
+  const auto check = [&]() -> NextTry {
+    problem = parts_.pd == nullptr ? ProblemWithoutDriver() : ProblemWithDriver(deadline);
+    return problem.empty() ? Status::Ok() : NextTry::Later({StatusCode::kUnavailable, problem});
+  };
+  Retry(runtime, Backoff::Every(kReadinessPoll), grace, check).IgnoreError();  // The last problem is the result.
+  return problem;
 }
 
 std::string Readiness::ProblemWithoutDriver() const {

@@ -2,7 +2,7 @@
 
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
-#include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/fiber/stage_times.h"
 #include "runtime/runtime.h"
 
@@ -40,17 +40,15 @@ Status GivenTimestamps::Check(Timestamp at, const char* what, Deadline deadline)
 /// Only a timestamp tells: the placement driver's time stands still after its election, and when its clock is set back.
 Status GivenTimestamps::AwaitVisible(Timestamp commit) {
   const Deadline caught_up = Deadline::After(runtime_.clock.Now(), milliseconds(kAheadMs) + kLook);
-  while (get_timestamp_) {
+  return Retry(runtime_, Backoff::Every(kLook), caught_up, [&]() -> NextTry {
+    if (!get_timestamp_) return Status::Ok();
     const Deadline next = Deadline::After(runtime_.clock.Now(), kLook);
     const Result<Timestamp> now = get_timestamp_(caught_up);
-    if (now.ok() && commit <= now->Next()) break;
-    if (caught_up.PassedAt(runtime_.clock.Now())) {
-      return Status(StatusCode::kUnknownOutcome, "the placement driver's time has not reached the commit");
-    }
+    if (now.ok() && commit <= now->Next()) return Status::Ok();
     ORRERY_PROBE(runtime_.probes, "txn.timestamps.commit_waits");
-    runtime_.scheduler.SleepUntil(next.at());
-  }
-  return Status::Ok();
+    return NextTry::Later({StatusCode::kUnknownOutcome, "the placement driver's time has not reached the commit"})
+        .NotAfter(next);
+  });
 }
 
 }  // namespace orrery::txn

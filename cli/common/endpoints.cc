@@ -4,9 +4,9 @@
 
 #include "api/kv_api.h"
 #include "cli/common/checks.h"
+#include "client/caller.h"
 #include "client/pd_client.h"
 #include "runtime/address_book.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 
 namespace orrery::cli {
@@ -66,17 +66,19 @@ void DiscoverStores(Runtime& runtime, RpcClient& rpc, Deadline deadline, Cluster
   };
   std::vector<StoreId> asked;
   for (const ClusterStore& store : cluster.stores) asked.push_back(store.id);
-  const Endpoint first{NodeIdOf(asked.front())};
+  const StoreId first = asked.front();
+  Caller caller(runtime, rpc);
   // Only a cluster with a placement driver knows this method.
-  if (rpc.Call(first, PdAdminMethod::kKeyspaces, Bytes(), deadline).code() == StatusCode::kVersionMismatch) {
-    const Bytes identity = rpc.Call(first, KvMethod::kIdentify, Bytes(), deadline).value_or(Bytes());
+  if (caller.CallOnce(first, {PdAdminMethod::kKeyspaces}, deadline).status.code() == StatusCode::kVersionMismatch) {
+    const Bytes identity = caller.CallOnce(first, {KvMethod::kIdentify}, deadline).ToResult().value_or(Bytes());
     for (const Member& member : Decode<IdentifyResponse>(identity).value_or(IdentifyResponse()).members) {
       add(member.store, member.address);
     }
     return;
   }
   // This needs no administrator and no majority.
-  const Bytes regions = rpc.Call(first, KvMethod::kRegions, Encode(RegionsRequest()), deadline).value_or(Bytes());
+  const Bytes regions =
+      caller.CallOnce(first, {KvMethod::kRegions, Encode(RegionsRequest())}, deadline).ToResult().value_or(Bytes());
   const RegionsResponse local = Decode<RegionsResponse>(regions).value_or(RegionsResponse());
   const Result<PdOverview> overview = PdClient(runtime, rpc, asked).Overview(deadline);
   if (overview.ok()) {

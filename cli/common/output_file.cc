@@ -11,10 +11,10 @@
 #include "api/kv_api.h"
 #include "cli/common/output.h"
 #include "cli/common/session.h"
+#include "client/inspect.h"
 #include "runtime/base/escape.h"
 #include "runtime/clock.h"
 #include "runtime/real/file_descriptor.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/store_config.h"
 
@@ -32,14 +32,8 @@ DataSource SourceOf(Session& session) {
   if (!session.cluster.master_keys.empty()) return DataSource::kEncrypted;
   // Every user may ask this, so no refusal ends up in the audit log.
   const Deadline soon = Deadline::After(session.runtime.clock.Now(), seconds(1));
-  std::vector<RpcCall> calls;
-  for (const StoreId store : session.kv.router().stores()) {
-    calls.push_back(session.rpc.CallAsync(Endpoint{NodeIdOf(store)}, KvMethod::kIdentify, Bytes(), soon));
-  }
-  for (RpcCall& call : calls) {
-    const RpcReply reply = call.Get();
-    if (!reply.status.ok()) continue;
-    const Result<IdentifyResponse> identity = Decode<IdentifyResponse>(reply.payload);
+  for (const auto& [store, identity] :
+       IdentifyStores(session.runtime, session.rpc, session.kv.router().stores(), soon)) {
     if (identity.ok() && identity->has_master_keys) return DataSource::kEncrypted;
   }
   return DataSource::kPlain;

@@ -3,12 +3,12 @@
 #include <utility>
 
 #include "api/methods.h"
+#include "client/caller.h"
 #include "runtime/address_book.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/real/net/frame.h"
 #include "runtime/real/os_random.h"
 #include "runtime/real/real_process.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/rpc/rpc_transport.h"
 
 namespace orrery::cli {
@@ -51,7 +51,7 @@ Result<joining::Greeting> RealDialer::Greet(const std::string& address, Deadline
   line.runtime.scheduler.SleepFor(kGreetingBackoff);
   process_.TakeAnswerer(line.runtime, node).status().IgnoreError();  // It may have come after an earlier deadline.
   // The call fails, because whoever answers is not that node; but by then it has said who it is.
-  line.rpc.Call(Endpoint{node}, KvMethod::kIdentify, Bytes(), deadline).status().IgnoreError();
+  Caller(line.runtime, line.rpc).CallOnce(node, {KvMethod::kIdentify}, deadline).status.IgnoreError();
   ORRERY_ASSIGN_OR_RETURN(const auto answerer, process_.TakeAnswerer(line.runtime, node));
   if (IsClientNode(answerer.second)) return Status(StatusCode::kUnavailable, "it is no store");
   return joining::Greeting{.cluster = answerer.first == kAnyCluster ? ClusterId() : answerer.first,

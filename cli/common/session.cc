@@ -22,6 +22,7 @@
 #include "runtime/address_book.h"
 #include "runtime/base/escape.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/real/net/frame.h"
 #include "runtime/real/real_process.h"
@@ -69,6 +70,7 @@ Result<RealOptions> ClientProcessOptions(const ClusterConfig& cluster, const Ses
   for (const ClusterStore& store : cluster.stores) options.addresses[NodeIdOf(store.id)] = store.address;
   options.log.level = LogLevel::kError;
   options.handle_signals = true;
+  options.skips_suspensions = !session.is_interactive;
   ORRERY_ASSIGN_OR_RETURN(options.cluster_tls, SessionTls(cluster.cluster_tls, session));
   if (const ClusterTlsOptions& own = options.cluster_tls; session.grpc && cluster.tls.wanted()) {
     options.tls = {.certificate = own.certificate, .key = own.key, .ca = own.ca};
@@ -118,12 +120,10 @@ Result<ClusterConfig> FindCluster(const SessionOptions& options) {
   ClusterConfig cluster = UnknownCluster(options);
   const auto identify = [&](Runtime& runtime, joining::Dialer& dialer, const std::vector<std::string>& endpoints) {
     const Deadline deadline = Deadline::After(runtime.clock.Now(), options.timeout());
-    while (true) {
-      Status status = IdentifyEndpoints(runtime, dialer, endpoints, deadline, cluster);
-      if (status.code() != StatusCode::kUnavailable || !options.awaits_stores) return status;
-      runtime.scheduler.SleepFor(milliseconds(200));
-      if (deadline.PassedAt(runtime.clock.Now())) return status;
-    }
+    return Retry(runtime, Backoff::Every(milliseconds(200)), deadline, [&]() -> NextTry {
+      const Status status = IdentifyEndpoints(runtime, dialer, endpoints, deadline, cluster);
+      return status.code() == StatusCode::kUnavailable && options.awaits_stores ? NextTry::Later(status) : status;
+    });
   };
   ORRERY_RETURN_IF_ERROR(DialEndpoints(options, identify));
   return cluster;
@@ -143,11 +143,12 @@ Result<Keyspace> ChosenKeyspace(Runtime& runtime, RpcClient& rpc, const ClusterC
   // Scripts take kNotFound for an absent key.
   if (found.code() == StatusCode::kNotFound)
     return Status(StatusCode::kInvalidArgument, std::string(found.status().message()));
-  return ReadStatus(found.status());
+  return found.status();
 }
 
+/// Sets `has_sent_change` when it ends, also if a signal cancels it.
 Status RunBody(Runtime& runtime, ClusterConfig& cluster, const SessionOptions& options,
-               const std::function<Status(Session&)>& body) {
+               const std::function<Status(Session&)>& body, bool& has_sent_change) {
   std::unique_ptr<Network> grpc;
   if (options.grpc) {
     ORRERY_ASSIGN_OR_RETURN(grpc, GrpcNetwork(runtime, cluster));
@@ -159,6 +160,7 @@ Status RunBody(Runtime& runtime, ClusterConfig& cluster, const SessionOptions& o
                           .probes = native.probes,
                           .random = native.random});
   RpcClient rpc(transport);
+  const std::shared_ptr<void> at_end(nullptr, [&](void*) { has_sent_change = rpc.has_sent_change(); });
   if (!options.endpoints.empty()) {
     const Duration patience = std::min(kDiscoveryPatience, options.timeout());
     DiscoverStores(runtime, rpc, Deadline::After(runtime.clock.Now(), patience), cluster);
@@ -242,9 +244,11 @@ int RunSession(const SessionOptions& options, const std::function<Status(Session
   if (!real.ok()) return Complain(real.status());
   Result<std::unique_ptr<RealProcess>> process = RealProcess::Create(*real);
   if (!process.ok()) return Complain(process.status());
-  Status status = (*process)->RunFiber([&](Runtime& runtime) { return RunBody(runtime, *cluster, options, body); });
+  bool has_sent_change = false;
+  Status status = (*process)->RunFiber(
+      [&](Runtime& runtime) { return RunBody(runtime, *cluster, options, body, has_sent_change); });
   const bool is_stopped = status.code() == StatusCode::kCancelled && (*process)->stop_requested();
-  if (is_stopped && options.writes) {
+  if (is_stopped && (options.writes || has_sent_change)) {
     status = Status(StatusCode::kUnknownOutcome, "stopped by request; a write that was under way may take effect");
   }
   const int code = status.ok() || (is_stopped && options.runs_until_stopped) ? kExitOk : Explain(status, **process);

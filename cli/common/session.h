@@ -31,7 +31,8 @@ struct SessionOptions {
   std::string certificates = {};    ///< With `endpoints`, as cluster_tls.directory; empty: no TLS.
   std::string keyspace = {};        ///< Empty: the default one.
   bool runs_until_stopped = false;  ///< The command has no other end, so SIGINT and SIGTERM mean success.
-  bool writes = false;              ///< It writes keys, so SIGINT and SIGTERM leave the outcome unknown.
+  bool writes = false;              ///< It writes keys, so SIGINT and SIGTERM always leave the outcome unknown.
+  bool is_interactive = false;      ///< Its transactions last while a person thinks, so all time counts.
   bool awaits_stores = false;       ///< It is no error if none of `endpoints` answers at first.
 
   Duration timeout() const { return Duration(static_cast<int64_t>(timeout_seconds * 1e9)); }

@@ -11,6 +11,7 @@
 #include "cli/ctl/current_regions.h"
 #include "cli/ctl/placement_control.h"
 #include "client/state_hashes.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 
@@ -38,7 +39,7 @@ struct Replicas {
 
 /// A store that does not answer fails the comparison of its replicas. Suspends.
 Result<RegionMap<Region>> ListRegions(const PdSession& session) {
-  return ListCurrentRegions(session.pd, session.session.admin.rpc(), session.until());
+  return ListCurrentRegions(session.session.runtime, session.pd, session.session.admin.rpc(), session.until());
 }
 
 /// The regions that are not among `compared`, by key. kUnavailable if some keys belong to no known region. Suspends.
@@ -72,18 +73,25 @@ Result<Replicas> Hash(const PdSession& session, const Region& region) {
 
 /// Looks again while replicas stand at different positions or are being moved. Suspends.
 Result<Replicas> HashUntilSettled(const PdSession& session, Region region) {
-  for (int looks = 1;; ++looks) {
-    Result<Replicas> replicas = Hash(session, region);
+  std::optional<Result<Replicas>> replicas;
+  bool moved = false;
+  int looks = 0;
+  const auto look = [&]() -> NextTry {
+    if (moved) {
+      const Result<RegionMap<Region>> regions = ListRegions(session);
+      if (!regions.ok()) return replicas.emplace(regions.status()).status();
+      if (const Region* now = regions->Find(region.id)) region = *now;
+    }
+    const Result<Replicas>& found = replicas.emplace(Hash(session, region));
     // kUnavailable: among others, a new replica that still waits for its snapshot.
-    const bool moved = replicas.code() == StatusCode::kNotMember || replicas.code() == StatusCode::kUnavailable;
-    const bool settled = replicas.ok() ? replicas->AreEqual() || replicas->Differ() : !moved;
-    const bool out_of_time = session.until().PassedAt(session.session.runtime.scheduler.now() + 2 * kPause);
-    if (settled || out_of_time || looks == kLooksMax) return replicas;
-    session.session.runtime.scheduler.SleepFor(kPause);
-    if (!moved) continue;
-    ORRERY_ASSIGN_OR_RETURN(const RegionMap<Region> regions, ListRegions(session));
-    if (const Region* now = regions.Find(region.id)) region = *now;
-  }
+    moved = found.code() == StatusCode::kNotMember || found.code() == StatusCode::kUnavailable;
+    const bool settled = found.ok() ? found->AreEqual() || found->Differ() : !moved;
+    return settled || ++looks == kLooksMax ? Status::Ok() : NextTry::Later({StatusCode::kTimeout, "not settled"});
+  };
+  // The last result stands, whatever it is. A look that began just before the deadline would only time out.
+  const Deadline last_look = Deadline::At(session.until().at() - kPause);
+  Retry(session.session.runtime, Backoff::Every(kPause), last_look, look).IgnoreError();
+  return *std::move(replicas);
 }
 
 /// In the order of comparison. It lists the regions until none is new, because a split takes keys from a region

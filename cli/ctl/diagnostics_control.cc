@@ -11,8 +11,8 @@
 #include "cli/common/output.h"
 #include "cli/common/pd_session.h"
 #include "cli/ctl/health_control.h"
+#include "client/caller.h"
 #include "client/settings_client.h"
-#include "runtime/rpc/rpc_client.h"
 #include "server/config_knobs.h"
 #include "server/page/survey_json.h"
 #include "server/version.h"
@@ -31,7 +31,8 @@ nlohmann::json StoreDiagnostics(Session& session, const StoreFindings& store) {
   const StoreId id = store.overview.store;
   const StatusResponse status = session.admin.GetStatus(id, session.deadline()).value_or(StatusResponse());
   for (const Counter& counter : status.counters) json["counters"][counter.name] = counter.value;
-  Result<Bytes> reply = session.rpc.Call(Endpoint{NodeIdOf(id)}, ClusterMethod::kHistory, Bytes(), session.deadline());
+  Result<Bytes> reply =
+      Caller(session.runtime, session.rpc).CallOnce(id, {ClusterMethod::kHistory}, session.deadline()).ToResult();
   const auto history = ParseClusterMessage<clusterpb::History>(std::move(reply).value_or(Bytes()));
   if (history.ok()) json["history"] = nlohmann::json::parse(HistoryJson({{id, *history}})).front();
   return json;

@@ -15,10 +15,9 @@
 #include "cli/common/pd_session.h"
 #include "cli/common/table.h"
 #include "cli/ctl/hot_control.h"
+#include "client/caller.h"
 #include "runtime/address_book.h"
 #include "runtime/clock.h"
-#include "runtime/fiber/task_group.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/cluster_heat.h"
 #include "server/redis/data/layout.h"
@@ -69,13 +68,12 @@ Result<std::vector<StoreId>> StoresOf(Session& session) {
 std::vector<Result<Bytes>> AskAll(Session& session, const std::vector<StoreId>& stores, TrafficMethod method,
                                   const Bytes& request) {
   const Deadline soon = session.until.Earlier(Deadline::After(session.runtime.clock.Now(), kPatience));
-  std::vector<Result<Bytes>> answers(stores.size(), Status(StatusCode::kTimeout, "not asked"));
-  TaskGroup tasks(session.runtime.domain, "ask each", std::max<size_t>(1, stores.size()));
-  for (size_t i = 0; i < stores.size(); ++i) {
-    tasks.Spawn({"ask", i},
-                [&, i] { answers[i] = session.rpc.Call(Endpoint{NodeIdOf(stores[i])}, method, request, soon); });
-  }
-  tasks.JoinAll();
+  const auto by_store =
+      Caller(session.runtime, session.rpc).CallAll(stores, {method, request}, soon, [](ByteView answer) {
+        return Result<Bytes>(Bytes(answer));
+      });
+  std::vector<Result<Bytes>> answers;
+  for (const StoreId store : stores) answers.push_back(by_store.at(store));
   return answers;
 }
 

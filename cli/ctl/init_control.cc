@@ -16,6 +16,7 @@
 #include "runtime/base/escape.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "server/join/founding.h"
@@ -47,10 +48,8 @@ std::vector<StoreId> RunningStores(Session& session) {
   std::vector<Task> probes;
   for (const ClusterStore& store : session.cluster.stores) {
     probes.push_back(session.runtime.domain.Spawn("probe", [&, id = store.id] {
-      while (!running.contains(id) && !grace.PassedAt(session.runtime.clock.Now())) {
-        if (session.admin.Identify(id, grace).ok()) running.insert(id);
-        session.runtime.scheduler.SleepFor(milliseconds(25));
-      }
+      const auto runs = [&] { return running.contains(id) || session.admin.Identify(id, grace).ok(); };
+      if (PollUntil(session.runtime, milliseconds(25), grace, runs)) running.insert(id);
     }));
   }
   for (Task& probe : probes) probe.Join();
@@ -107,15 +106,12 @@ void WarnUnlessFinalized(Session& session) {
 Status SplitAtListedKeys(Session& session) {
   const std::vector<Bytes> rows(session.cluster.split_rows.begin(), session.cluster.split_rows.end());
   PdClient pd(session.runtime, session.rpc, WhomToAsk(session.cluster));
-  while (!backup::SpreadRegions(session.runtime, pd, rows)) {
-    if (session.until.PassedAt(session.runtime.clock.Now())) {
-      return Status(
-          StatusCode::kTimeout,
-          "the cluster is initialised, but not split at all of its split keys yet (repeat this command with --if-new)");
-    }
-    session.runtime.scheduler.SleepFor(milliseconds(100));
-  }
-  return Status::Ok();
+  return Retry(session.runtime, Backoff::Every(milliseconds(100)), session.until, [&]() -> NextTry {
+    if (backup::SpreadRegions(session.runtime, pd, rows)) return Status::Ok();
+    return NextTry::Later(
+        {StatusCode::kTimeout,
+         "the cluster is initialised, but not split at all of its split keys yet (repeat this command with --if-new)"});
+  });
 }
 
 void PrintInitialised(const InitArguments& arguments, ClusterId cluster, size_t stores, bool existed) {

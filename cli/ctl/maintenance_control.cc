@@ -11,12 +11,13 @@
 #include "cli/common/output.h"
 #include "cli/common/pd_session.h"
 #include "cli/common/table.h"
+#include "client/caller.h"
 #include "runtime/address_book.h"
 #include "runtime/base/escape.h"
 #include "runtime/fiber/domain.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/task_group.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/store_config.h"
 
@@ -91,7 +92,7 @@ Status RunOnStores(Session& session, const MaintenanceArguments& arguments, cons
 
 RpcReply CallStore(Session& session, StoreId store, ClusterMethod method, const Bytes& request) {
   const Deadline soon = Deadline::After(session.runtime.scheduler.now(), kMaintenanceCallTimeout);
-  return session.rpc.Call(Endpoint{NodeIdOf(store)}, method, request, session.until.Earlier(soon));
+  return Caller(session.runtime, session.rpc).CallOnce(store, {method, request}, session.until.Earlier(soon));
 }
 
 Result<std::string> CompactStore(Session& session, StoreId store, bool wait, nlohmann::json& row) {
@@ -99,25 +100,28 @@ Result<std::string> CompactStore(Session& session, StoreId store, bool wait, nlo
   StepDeadlines next_step(session, fmt::format("compacting store {}, steps done:", store.value()));
   Deadline until = session.until;
   uint64_t steps = 0;
-  for (request.set_start(true);; request.set_start(false)) {
-    const RpcReply reply = CallStore(session, store, ClusterMethod::kCompact, request.SerializeAsString());
-    ORRERY_RETURN_IF_ERROR(reply.status);
-    ORRERY_ASSIGN_OR_RETURN(const auto state, ParseClusterMessage<clusterpb::CompactResponse>(reply.payload));
-    row["running"] = state.running();
-    if (!state.running()) {
-      if (!state.failure().empty()) return Status(StatusCode::kIoError, state.failure());
-      row["bytes_before"] = state.bytes_before();
-      row["bytes_after"] = state.bytes_after();
-      return fmt::format("compacted from {} to {} bytes", state.bytes_before(), state.bytes_after());
-    }
-    if (!wait) return std::string("started");
-    if (std::exchange(steps, state.steps()) != state.steps()) until = next_step();
-    if (until.PassedAt(session.runtime.scheduler.now() + 2 * kCompactionPollInterval)) {
-      return Status(StatusCode::kTimeout,
-                    "the compaction continues, and the store logs its end; --timeout waits longer");
-    }
-    session.runtime.scheduler.SleepFor(kCompactionPollInterval);
-  }
+  clusterpb::CompactResponse state;
+  request.set_start(true);
+  // Each step that the store reports extends the time, so the attempt keeps the deadline itself.
+  ORRERY_RETURN_IF_ERROR(
+      Retry(session.runtime, Backoff::Every(kCompactionPollInterval), Deadline::Never(), [&]() -> NextTry {
+        const RpcReply reply = CallStore(session, store, ClusterMethod::kCompact, request.SerializeAsString());
+        request.set_start(false);
+        ORRERY_RETURN_IF_ERROR(reply.status);
+        ORRERY_ASSIGN_OR_RETURN(state, ParseClusterMessage<clusterpb::CompactResponse>(reply.payload));
+        row["running"] = state.running();
+        if (!state.running() || !wait) return Status::Ok();
+        if (std::exchange(steps, state.steps()) != state.steps()) until = next_step();
+        const Status late(StatusCode::kTimeout,
+                          "the compaction continues, and the store logs its end; --timeout waits longer");
+        return until.PassedAt(session.runtime.scheduler.now() + 2 * kCompactionPollInterval) ? late
+                                                                                             : NextTry::Later(late);
+      }));
+  if (state.running()) return std::string("started");
+  if (!state.failure().empty()) return Status(StatusCode::kIoError, state.failure());
+  row["bytes_before"] = state.bytes_before();
+  row["bytes_after"] = state.bytes_after();
+  return fmt::format("compacted from {} to {} bytes", state.bytes_before(), state.bytes_after());
 }
 
 Status CompactStores(Session& session, const MaintenanceArguments& arguments) {

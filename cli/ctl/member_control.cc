@@ -60,7 +60,8 @@ Status Change(const PdSession& session, std::optional<StoreId> leaving, std::opt
 
 /// Timestamps pause during a transfer, so none begins that would fail or be undone.
 Status CheckSuccessor(const PdSession& session, StoreId from, StoreId to) {
-  const ProcessInfos infos = InspectProcesses(session.session.rpc, {from, to}, session.until());
+  const ProcessInfos infos =
+      InspectProcesses(session.session.runtime, session.session.rpc, {from, to}, session.until());
   const Result<clusterpb::ProcessInfo>& successor = infos.at(to);
   if (successor.code() == StatusCode::kVersionMismatch) return Status::Ok();
   ORRERY_RETURN_IF_ERROR(successor.status().Wrap("store " + ToString(to)));

@@ -7,6 +7,7 @@
 #include "cli/common/output.h"
 #include "cli/common/table.h"
 #include "cli/ctl/placement_control.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 
@@ -42,8 +43,9 @@ Status CancelOperator(const PdSession& session) {
 }  // namespace
 
 Status AwaitOperator(const PdSession& session, uint64_t id) {
-  Scheduler& scheduler = session.session.runtime.scheduler;
-  while (true) {
+  // A request that began just before the deadline would only time out.
+  const Deadline last_look = Deadline::At(session.until().at() - kLookAgain / 2);
+  return Retry(session.session.runtime, Backoff::Every(kLookAgain), last_look, [&]() -> NextTry {
     ORRERY_ASSIGN_OR_RETURN(const OperatorList list, session.Ask<OperatorList>(PdAdminMethod::kOperators));
     const auto found = std::find_if(list.operators.begin(), list.operators.end(),
                                     [id](const OperatorOverview& each) { return each.id == id; });
@@ -55,13 +57,9 @@ Status AwaitOperator(const PdSession& session, uint64_t id) {
     if (found->progress() != OperatorProgress::kRunning) {
       return Status(StatusCode::kConflict, found->state + ": " + found->words);
     }
-    const Deadline next = Deadline::After(scheduler.now(), kLookAgain);
-    if (session.until().at() <= next.at()) {
-      return Status(StatusCode::kTimeout, "operator " + std::to_string(id) + " is still running: " + found->words +
-                                              "; see ctl operator list");
-    }
-    scheduler.SleepUntil(next.at());
-  }
+    return NextTry::Later({StatusCode::kTimeout, "operator " + std::to_string(id) +
+                                                     " is still running: " + found->words + "; see ctl operator list"});
+  });
 }
 
 void AddOperatorCommands(CLI::App& control, Action& action, const std::shared_ptr<PdArguments>& arguments) {

@@ -13,6 +13,7 @@
 #include "cli/ctl/current_regions.h"
 #include "cli/ctl/placement_control.h"
 #include "runtime/base/hex.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 
@@ -221,15 +222,14 @@ Status CheckBorders(const PdSession& session, const std::vector<Bytes>& rows) {
 
 /// Whoever looks at the map next shall find the new region there: its first leader reports it. Suspends.
 void AwaitKnown(const PdSession& session, RegionId region) {
-  Scheduler& scheduler = session.session.runtime.scheduler;
-  const Deadline patience = Deadline::After(scheduler.now(), std::min(kReportPatience, session.session.timeout));
-  while (!patience.PassedAt(scheduler.now())) {
+  Runtime& runtime = session.session.runtime;
+  const Deadline patience =
+      Deadline::After(runtime.scheduler.now(), std::min(kReportPatience, session.session.timeout));
+  PollUntil(runtime, kLookAgain, patience, [&] {
     const Result<PdOverview> overview = session.pd.Overview(patience);
-    if (!overview.ok()) return;
-    const auto& regions = overview->regions;
-    if (std::any_of(regions.begin(), regions.end(), [&](const auto& each) { return each.region.id == region; })) return;
-    scheduler.SleepFor(kLookAgain);
-  }
+    return !overview.ok() ||
+           std::ranges::any_of(overview->regions, [&](const auto& each) { return each.region.id == region; });
+  });
 }
 
 /// Returns the region that ends at `row`, also if somebody else has just split there. Suspends.
@@ -239,7 +239,8 @@ Result<uint64_t> SplitAt(const PdSession& session, const Bytes& row) {
   const Status split = session.session.admin.Split(row, RegionId(id), deadline);
   if (split.ok()) return id;
   if (split.code() != StatusCode::kInvalidArgument) return split;
-  const Result<RegionMap<Region>> regions = ListCurrentRegions(session.pd, session.session.admin.rpc(), deadline);
+  const Result<RegionMap<Region>> regions =
+      ListCurrentRegions(session.session.runtime, session.pd, session.session.admin.rpc(), deadline);
   const Region* before = regions.ok() ? regions->FindBefore(row) : nullptr;
   if (before == nullptr || before->end != row) return split;
   return before->id.value();

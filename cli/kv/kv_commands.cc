@@ -352,8 +352,10 @@ void AddKvCommands(CLI::App& app, Action& action) {
   AddLoadOptions(*AddCommand(*kv, arguments, action, "verify", "Read every record of a file back and compare",
                              [](Session& session, const KvArguments& a) { return VerifyFile(session, a.load); }),
                  arguments->load);
-  AddWrite(*kv, arguments, action, "shell", "Read commands from standard input",
-           [](Session& session, const KvArguments&) { return RunShell(session); });
+  AddCommand(*kv, arguments, action, "shell", "Read commands from standard input",
+             [](Session& session, const KvArguments&) { return RunShell(session); })
+      ->preparse_callback(
+          [arguments](size_t) { arguments->session.writes = arguments->session.is_interactive = true; });
 }
 
 }  // namespace orrery::cli

@@ -10,6 +10,7 @@
 
 #include "cli/common/output.h"
 #include "cli/kv/record_pass.h"
+#include "client/caller.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 
@@ -79,8 +80,8 @@ Status PutInParts(const PutRecords& put, std::span<const Record> records, const 
   while (status.code() == StatusCode::kUnknownOutcome && !until.PassedAt(clock.Now())) status = put(records, until);
   if (status.ok()) return status;
   if (records.size() == 1 || until.PassedAt(clock.Now())) {
-    // What refuses this attempt says nothing about an earlier one.
-    if (maybe_written) status = Status(StatusCode::kUnknownOutcome, std::string(status.message()));
+    status =
+        SendOutcome{.effect = MethodEffect::kRepeatMayFail, .status = status, .maybe_applied = maybe_written}.Verdict();
     const std::string others = records.size() > 1 ? fmt::format(" and {} more", records.size() - 1) : "";
     return status.Wrap("key " + Printable(records.front().key) + others);
   }

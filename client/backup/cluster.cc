@@ -5,6 +5,7 @@
 #include "api/pd_admin_api.h"
 #include "api/txn_value.h"
 #include "client/access_client.h"
+#include "client/caller.h"
 #include "client/kv_client.h"
 #include "client/upgrade_client.h"
 #include "runtime/base/tunable_duration.h"
@@ -107,8 +108,9 @@ Status Cluster::StatusOf(const backuppb::Failure& failure) {
 
 Status Cluster::AskStore(uint64_t store, StoreMethod method, const google::protobuf::MessageLite& request,
                          google::protobuf::MessageLite& response, Deadline deadline) {
-  ORRERY_ASSIGN_OR_RETURN(const Bytes answer,
-                          rpc_.Call(Endpoint{NodeIdOf(StoreId(store))}, method, request.SerializeAsString(), deadline));
+  ORRERY_ASSIGN_OR_RETURN(
+      const Bytes answer,
+      Caller(runtime_, rpc_).CallOnce(StoreId(store), {method, request.SerializeAsString()}, deadline).ToResult());
   if (response.ParseFromString(answer)) return Status::Ok();
   return {StatusCode::kCorruption, fmt::format("store {} sent a malformed answer", store)};
 }
@@ -124,16 +126,14 @@ Status Cluster::ClearLocks(const backuppb::ExportResponse& response, Timestamp a
   ORRERY_RETURN_IF_ERROR(resolver.ClearForRead(locks, at, known, deadline).status());
   // A committed lock is not read through: the resolver turns it into a version, and the next attempt finds that.
   known.committed.clear();
-  if (!deadline.PassedAt(runtime_.clock.Now())) return Status::Ok();
-  return {StatusCode::kTimeout, fmt::format("transaction {} still holds a lock on {}", locks.front().lock_version(),
-                                            DescribeRowKey(response.next()))};
+  return Status::Ok();
 }
 
 Result<RowSource::Page> Cluster::Read(const KeySpan& range, size_t bytes_max, Timestamp at, uint64_t job) {
   const Deadline deadline = Soon();
-  Backoff backoff = regions_.NewBackoff();
   KnownLocks known;
-  while (true) {
+  RowSource::Page page;
+  const auto attempt = [&]() -> NextTry {
     backuppb::ExportRequest request;
     request.set_begin(range.begin);
     request.set_end(range.end);
@@ -146,12 +146,18 @@ Result<RowSource::Page> Cluster::Read(const KeySpan& range, size_t bytes_max, Ti
       return Ask(route, StoreMethod::kExport, request, response, deadline);
     }));
     if (range.begin < response.next() && response.next() <= range.end) {
-      return RowSource::Page{.rows = std::move(*response.mutable_rows()), .next = response.next()};
+      page = {.rows = std::move(*response.mutable_rows()), .next = response.next()};
+      return Status::Ok();
     }
     const size_t ignored_before = known.ignored.size();
     ORRERY_RETURN_IF_ERROR(ClearLocks(response, at, known, deadline));
-    if (known.ignored.size() == ignored_before) regions_.Pause(backoff, deadline);
-  }
+    const Status locked(StatusCode::kTimeout,
+                        fmt::format("transaction {} still holds a lock on {}", response.locks(0).lock_version(),
+                                    DescribeRowKey(response.next())));
+    return known.ignored.size() == ignored_before ? NextTry::Later(locked) : NextTry::Now(locked);
+  };
+  ORRERY_RETURN_IF_ERROR(regions_.Retry(deadline, attempt));
+  return page;
 }
 
 Result<Fences> Cluster::AskFences(const Route& route, const Fence* change) {

@@ -8,6 +8,7 @@
 #include "api/moment.h"
 #include "api/proto/backuppb.pb.h"
 #include "client/backup/copier.h"
+#include "client/pd_client.h"
 #include "client/txn/lock_resolver.h"
 
 namespace orrery {
@@ -68,7 +69,7 @@ class Cluster {
   Result<std::vector<Fence>> ListFences(const std::vector<KeySpan>& ranges, std::vector<Bytes>* borders = nullptr);
 
   /// Requires: pd().
-  Result<Timestamp> Now() { return TakeTimestamp(*pd_, Soon()); }
+  Result<Timestamp> Now() { return pd_->GetTimestamp(Soon()); }
   /// Names by id; only the default keyspace without a placement driver.
   Result<std::map<uint32_t, std::string>> Keyspaces();
   /// As PdAdminMethod::kKeyspaceLives. A placement driver of an earlier release tells only which keyspaces exist.

@@ -15,8 +15,10 @@ constexpr size_t kEtcdBytesPerRequest = size_t{256} << 10;
 constexpr TunableDuration kEtcdWritePatience("timeout.backup.etcd_write", seconds(3), milliseconds(2));
 
 Result<etcdcallpb::Reply> AskEtcd(Cluster& cluster, const etcdcallpb::Call& call, Deadline deadline) {
+  // Only writes have a number, and the leader refuses one that it has seen.
+  const MethodEffect effect = call.number() == 0 ? MethodEffect::kRead : MethodEffect::kRepeatMayFail;
   ORRERY_ASSIGN_OR_RETURN(const Bytes answer,
-                          cluster.pd()->Ask(ClusterMethod::kEtcd, call.SerializeAsString(), deadline));
+                          cluster.pd()->Ask({ClusterMethod::kEtcd, call.SerializeAsString(), effect}, deadline));
   etcdcallpb::Reply reply;
   if (!reply.ParseFromString(answer))
     return Status(StatusCode::kCorruption, "the placement driver's answer is malformed");

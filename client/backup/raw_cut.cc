@@ -9,7 +9,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
-#include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/retry.h"
 
 namespace orrery::backup {
 namespace {
@@ -61,7 +61,7 @@ class CutAttempt {
     // Legal: this process may stand still at any time.
     if (runtime.probes.Buggify("backup.slow_cut", 0.5)) runtime.scheduler.SleepFor(kCutRetryMin);
     if (cluster_.pd() != nullptr) {
-      ORRERY_ASSIGN_OR_RETURN(cut_.at, TakeTimestamp(*cluster_.pd(), deadline_));
+      ORRERY_ASSIGN_OR_RETURN(cut_.at, cluster_.pd()->GetTimestamp(deadline_));
     }
     return ForEachIndex(runtime, cut_.pins.size(), kPinsAtOnce,
                         [&](size_t index) { return Confirm(cut_.pins[index]); });
@@ -103,18 +103,17 @@ Result<RawCut> TakeRawCut(Cluster& cluster, const std::vector<KeySpan>& ranges, 
   Runtime& runtime = cluster.runtime();
   std::vector<KeySpan> pieces = DivideAt(ranges, borders);
   std::erase_if(pieces, std::not_fn(IsRawRange));
-  const Deadline deadline = cluster.Soon();
-  for (Duration pause = kCutRetryMin;; pause = std::min(2 * pause, kCutRetryMax)) {
-    Result<RawCut> cut = CutAttempt(cluster, hold, pieces.size()).Run(pieces);
-    if (cut.ok() || (cut.code() != StatusCode::kConflict && !IsRetryable(cut.code()))) return cut;
+  std::optional<Result<RawCut>> cut;
+  ORRERY_RETURN_IF_ERROR(Retry(runtime, {kCutRetryMin, kCutRetryMax}, cluster.Soon(), [&]() -> NextTry {
+    const Status status = cut.emplace(CutAttempt(cluster, hold, pieces.size()).Run(pieces)).status();
+    if (status.code() != StatusCode::kConflict && !IsRetryable(status.code())) return status;
     ORRERY_PROBE(runtime.probes, "backup.cut_retried");
-    if (deadline.PassedAt(runtime.clock.Now() + pause)) {
-      return Status(StatusCode::kTimeout, fmt::format("found no moment at which all raw regions were pinned ({}); "
-                                                      "`--raw per-key` needs none",
-                                                      cut.status().message()));
-    }
-    runtime.scheduler.SleepFor(pause);
-  }
+    return NextTry::Later(
+        {StatusCode::kTimeout, fmt::format("found no moment at which all raw regions were pinned ({}); "
+                                           "`--raw per-key` needs none",
+                                           status.message())});
+  }));
+  return *std::move(cut);
 }
 
 void HoldPins(Cluster& cluster, uint64_t cut, const std::vector<PinnedRange>& pins, Duration hold) {
@@ -148,24 +147,19 @@ Result<RowSource::Page> ReadPinned(Cluster& cluster, const std::vector<PinnedRan
   request.set_pin(pinned->pin);
   Runtime& runtime = cluster.runtime();
   const Deadline deadline = cluster.Soon().Earlier(Deadline::After(runtime.clock.Now(), kPinnedReadPatience.Get()));
-  while (true) {
-    backuppb::ExportResponse response;
+  backuppb::ExportResponse response;
+  ORRERY_RETURN_IF_ERROR(Retry(runtime, Backoff::Every(kPinnedReadRetry), deadline, [&]() -> NextTry {
     const Status asked = cluster.AskStore(pinned->store, StoreMethod::kExport, request, response, deadline);
-    if (asked.ok() && !response.has_region_error()) {
-      ORRERY_RETURN_IF_ERROR(Cluster::StatusOf(response.failure()));
-      if (response.next() <= range.begin || response.next() > range.end) {
-        return Status(StatusCode::kCorruption, "a store's answer does not move on");
-      }
-      return RowSource::Page{.rows = std::move(*response.mutable_rows()), .next = response.next()};
-    }
-    if (IsAccessDenied(asked)) return asked;
-    if (deadline.PassedAt(runtime.clock.Now())) {
-      return Status(StatusCode::kCompacted,
-                    fmt::format("store {}, which has pinned raw data, does not answer: {}", pinned->store,
-                                asked.ok() ? response.region_error().message() : asked.ToString()));
-    }
-    runtime.scheduler.SleepFor(kPinnedReadRetry);
+    if ((asked.ok() && !response.has_region_error()) || IsAccessDenied(asked)) return asked;
+    return NextTry::Later(
+        {StatusCode::kCompacted, fmt::format("store {}, which has pinned raw data, does not answer: {}", pinned->store,
+                                             asked.ok() ? response.region_error().message() : asked.ToString())});
+  }));
+  ORRERY_RETURN_IF_ERROR(Cluster::StatusOf(response.failure()));
+  if (response.next() <= range.begin || response.next() > range.end) {
+    return Status(StatusCode::kCorruption, "a store's answer does not move on");
   }
+  return RowSource::Page{.rows = std::move(*response.mutable_rows()), .next = response.next()};
 }
 
 }  // namespace orrery::backup

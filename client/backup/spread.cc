@@ -8,7 +8,7 @@
 #include "runtime/base/tunable_duration.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
-#include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/runtime.h"
 
 namespace orrery::backup {
@@ -58,9 +58,10 @@ bool SpreadRegions(Runtime& runtime, PdClient& pd, const std::vector<Bytes>& row
   bool has_borders = false;
   const Deadline deadline = Deadline::After(
       runtime.clock.Now(), kSpreadPatience.Get() + kSpreadPatiencePerKey * static_cast<int64_t>(row_keys.size()));
-  for (int rounds = 0; !deadline.PassedAt(runtime.clock.Now()); runtime.scheduler.SleepFor(kSpreadPoll)) {
+  int rounds = 0;
+  PollUntil(runtime, kSpreadPoll, deadline, [&] {
     const Result<PdOverview> overview = pd.Overview(deadline);
-    if (!overview.ok()) break;
+    if (!overview.ok()) return true;
     bool is_settled = true;
     std::vector<const RegionOverview*> made;
     for (const RegionOverview& one : overview->regions) {
@@ -73,19 +74,20 @@ bool SpreadRegions(Runtime& runtime, PdClient& pd, const std::vector<Bytes>& row
       if (one.doing.empty()) pd.ChangeRegion(split, deadline).IgnoreError();  // The next look tells.
     }
     has_borders = made.size() == row_keys.size();
-    if (!is_settled) continue;
+    if (!is_settled) return false;
     ORRERY_PROBE(runtime.probes, "backup.regions_spread");
-    if (++rounds > kScatterRounds + 1) break;
+    if (++rounds > kScatterRounds + 1) return true;
     if (rounds > kScatterRounds) {
       DealLeaders(pd, made, deadline);
-      continue;
+      return false;
     }
     for (const RegionOverview* one : made) {
       const RegionWish scatter{
           .kind = RegionWish::Kind::kScatter, .region = one->region.id, .from = {}, .to = {}, .keys = {}};
       pd.ChangeRegion(scatter, deadline).IgnoreError();  // Then it stays where it is.
     }
-  }
+    return false;
+  });
   return has_borders;
 }
 

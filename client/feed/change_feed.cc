@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "api/proto/feedpb.pb.h"
+#include "client/caller.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/base/utc_text.h"
@@ -13,7 +14,6 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/network.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -57,7 +57,7 @@ Status MalformedAnswer() {
 struct ChangeFeed::Request {
   feedpb::ChangesRequest message;
   std::vector<Position> positions;  ///< One for each question.
-  RpcCall call;
+  PendingCall call;
 };
 
 ChangeFeed::ChangeFeed(RegionCaller& regions, RpcClient& rpc, PdClient& pd, FeedOptions options)
@@ -181,12 +181,12 @@ bool ChangeFeed::HasActivity(Deadline deadline) {
   feedpb::ChangesRequest request = NewRequest(1);
   request.clear_to();
   if (done_.empty()) activity_.clear();  // It also counts the writes that concern only other feeds.
-  std::map<StoreId, RpcCall> calls;
+  std::map<StoreId, PendingCall> calls;
   for (const auto& [store, activity] : activity_) calls.try_emplace(store);
   for (const StoreId store : quiet_.stores()) calls.try_emplace(store);
   for (auto& [store, call] : calls) {
     quiet_.AskForChanged(store, request);
-    call = rpc_.CallAsync(Endpoint{NodeIdOf(store)}, StoreMethod::kChanges, request.SerializeAsString(), deadline);
+    call = Caller(runtime_, rpc_).Start(store, {StoreMethod::kChanges, request.SerializeAsString()}, deadline);
   }
   for (auto& [store, call] : calls) {
     const RpcReply reply = call.Get();
@@ -275,7 +275,7 @@ Status ChangeFeed::Fetch(Deadline deadline) {
   const Deadline soon = deadline.Earlier(Deadline::After(runtime_.clock.Now(), 2 * regions_.patience()));
   for (auto& [store, request] : batches) {
     request.call =
-        rpc_.CallAsync(Endpoint{NodeIdOf(store)}, StoreMethod::kChanges, request.message.SerializeAsString(), soon);
+        Caller(runtime_, rpc_).Start(store, {StoreMethod::kChanges, request.message.SerializeAsString()}, soon);
   }
   TaskGroup asking(runtime_.domain, "feed: ranges", kAskedAloneMax);
   for (size_t i = 0; i < alone.size(); ++i) {

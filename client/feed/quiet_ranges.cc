@@ -5,13 +5,13 @@
 
 #include "api/methods.h"
 #include "api/proto/feedpb.pb.h"
+#include "client/caller.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/network.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -46,13 +46,14 @@ std::vector<KeySpan> QuietRanges::Renew(feedpb::ChangesRequest request, Deadline
   std::erase_if(sources_, [now](const auto& known) {
     return known.second.ranges == 0 && !known.second.is_wanted && known.second.skipped_until <= now;
   });
-  std::vector<std::pair<StoreId, RpcCall>> calls;
+  std::vector<std::pair<StoreId, PendingCall>> calls;
   for (auto& [store, source] : sources_) {
     source.is_wanted = false;
     if (now < source.skipped_until) continue;
     AskForChanged(store, request);
-    calls.emplace_back(store, rpc_.CallAsync(Endpoint{NodeIdOf(store)}, StoreMethod::kChanges,
-                                             request.SerializeAsString(), Deadline::At(latest)));
+    calls.emplace_back(store,
+                       Caller(runtime_, rpc_)
+                           .Start(store, {StoreMethod::kChanges, request.SerializeAsString()}, Deadline::At(latest)));
   }
   std::vector<KeySpan> taken;
   for (auto& [store, call] : calls) {

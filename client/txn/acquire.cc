@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "client/pd_client.h"
 #include "client/transaction.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -70,38 +71,34 @@ Status Transaction::AskForLocks(const RegionCaller::Route& route, std::span<cons
 
 Status Transaction::AcquireInRegion(const RegionCaller::Route& route, std::span<const Bytes> keys, bool must_be_absent,
                                     Deadline deadline) {
-  Backoff backoff = parts_.regions.NewBackoff();
   Status blocked;
   // Who waits for a lock until his time is over does not want to hear who was asked last.
   const auto explain = [&](const Status& status) {
     return status.code() == StatusCode::kTimeout && !blocked.ok() ? blocked : status;
   };
   std::vector<kvrpcpb::LockInfo> locks;
-  while (true) {
+  return explain(parts_.regions.Retry(deadline, [&]() -> NextTry {
     // A lock tells the newest value: whatever was committed up to now is no conflict.
-    const Result<Timestamp> for_update = TakeTimestamp(parts_.pd, deadline);
-    if (!for_update.ok()) return explain(for_update.status());
+    ORRERY_ASSIGN_OR_RETURN(const Timestamp for_update, parts_.pd.GetTimestamp(deadline));
     const bool waits = !locks.empty();
-    const Status asked = AskForLocks(route, keys, must_be_absent, *for_update, locks, deadline);
+    const Status asked = AskForLocks(route, keys, must_be_absent, for_update, locks, deadline);
     const bool overtaken = failure_ == TransactionFailure::kConflict;
     if (overtaken) {
       ORRERY_PROBE(parts_.runtime.probes, "client.txn.lock_asked_again");
       failure_ = TransactionFailure::kNone;
     } else if (asked.code() != StatusCode::kBusy) {
-      return explain(asked);
+      return asked;
     }
     if (!locks.empty()) blocked = StayedLocked(locks.front());
-    if (deadline.PassedAt(parts_.runtime.clock.Now())) {
-      return explain(Status(StatusCode::kTimeout, "no lock before the deadline; " + std::string(asked.message())));
-    }
-    const Result<bool> clear = parts_.resolver.ClearForWrite(locks, deadline);
-    if (!clear.ok()) return explain(clear.status());
-    if (*clear) {
+    const Status late(StatusCode::kTimeout, "no lock before the deadline; " + std::string(asked.message()));
+    if (deadline.PassedAt(parts_.runtime.clock.Now())) return late;
+    ORRERY_ASSIGN_OR_RETURN(const bool clear, parts_.resolver.ClearForWrite(locks, deadline));
+    if (clear) {
       blocked = Status();
       locks.clear();
     }
-    if ((!*clear && waits) || overtaken) parts_.regions.Pause(backoff, deadline);
-  }
+    return (!clear && waits) || overtaken ? NextTry::Later(late) : NextTry::Now(late);
+  }));
 }
 
 Status Transaction::Acquire(const std::vector<Bytes>& keys, bool must_be_absent, Deadline deadline) {
@@ -159,7 +156,7 @@ Status Transaction::Reserve(const std::vector<Bytes>& keys, Deadline deadline) {
   reserves_ = true;
   ORRERY_RETURN_IF_ERROR(Acquire(keys, false, deadline));
   ClearInSlices(locked_);
-  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, TakeTimestamp(parts_.pd, deadline));
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, parts_.pd.GetTimestamp(deadline));
   snapshot_.MoveTo(now);
   return Status::Ok();
 }

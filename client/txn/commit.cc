@@ -162,7 +162,7 @@ Result<Timestamp> Commit::Decide(Deadline deadline) {
   lock_patience_ = Deadline::After(now, (deadline.at() - now) / 4 * 3);
   if (async_ || one_phase_) {
     // Whatever was answered before this began is older than the commit: stores choose nothing at or below it.
-    const Result<Timestamp> minimum = TakeTimestamp(parts_.pd, deadline);
+    const Result<Timestamp> minimum = parts_.pd.GetTimestamp(deadline);
     if (!minimum.ok()) return GiveUp(minimum.status(), deadline);
     minimum_ = *minimum;
   }
@@ -298,8 +298,7 @@ bool Commit::AcceptLackOfSpace(std::span<const Bytes> keys, Deadline deadline) {
 }
 
 Status Commit::PrewriteChunk(const Route& route, std::span<const Bytes> keys, Deadline deadline) {
-  Backoff backoff = parts_.regions.NewBackoff();
-  while (true) {
+  const auto attempt = [&]() -> NextTry {
     kvrpcpb::PrewriteRequest request = PrewriteRequestFor(keys);
     request.mutable_context()->set_is_retry_request(asked_);
     tried_one_phase_ |= request.try_one_pc();
@@ -310,7 +309,7 @@ Status Commit::PrewriteChunk(const Route& route, std::span<const Bytes> keys, De
     asked_ |= reached.ok() || maybe_done;
     if (reached.code() == StatusCode::kNoSpace && !plan_->frees_space && !AcceptLackOfSpace(keys, deadline)) {
       plan_->frees_space = true;  // An earlier copy was admitted: the space is taken already.
-      continue;
+      return NextTry::Now(reached);
     }
     ORRERY_RETURN_IF_ERROR(reached);
     std::vector<kvrpcpb::LockInfo> locks;
@@ -341,8 +340,10 @@ Status Commit::PrewriteChunk(const Route& route, std::span<const Bytes> keys, De
                                                     std::to_string(rival->lock_version()));
     }
     ORRERY_RETURN_IF_ERROR(gave_way_);
-    if (!clear.ok() || !*clear) parts_.regions.Pause(backoff, lock_patience_);
-  }
+    return clear.ok() && *clear ? NextTry::Now(answer) : NextTry::Later(answer).NotAfter(lock_patience_);
+  };
+  // The time for waiting on locks ends before the deadline, and the attempt after it says who was in the way.
+  return parts_.regions.Retry(Deadline::Never(), attempt);
 }
 
 /// Sees to it that a key which others have locked all the time will never be prewritten, as anybody would who finds
@@ -406,7 +407,7 @@ Result<Timestamp> Commit::CommitPrimary(Deadline deadline) {
     request.set_primary_key(plan_->primary);
     while (true) {
       // After the last prewrite's answer.
-      ORRERY_ASSIGN_OR_RETURN(const Timestamp now, TakeTimestamp(parts_.pd, deadline));
+      ORRERY_ASSIGN_OR_RETURN(const Timestamp now, parts_.pd.GetTimestamp(deadline));
       const bool is_late = plan_->latest != Timestamp() && now > plan_->latest;
       if (is_late && !maybe_done) {
         failure_ = TransactionFailure::kConflict;

@@ -67,12 +67,6 @@ void KnownLocks::WriteTo(kvrpcpb::Context& context) const {
   for (const uint64_t start : committed) context.add_committed_locks(start);
 }
 
-Result<Timestamp> TakeTimestamp(PdClient& pd, Deadline deadline) {
-  Result<Timestamp> taken = pd.GetTimestamp(deadline);
-  if (taken.code() != StatusCode::kUnknownOutcome) return taken;
-  return Status(StatusCode::kTimeout, std::string(taken.status().message()));
-}
-
 template <class Request>
 Request LockResolver::NewRequest() const {
   Request request;
@@ -128,7 +122,7 @@ Result<LockResolver::Fate> LockResolver::FollowPrimary(const kvrpcpb::LockInfo& 
 Result<LockResolver::Fate> LockResolver::AskPrimary(const kvrpcpb::LockInfo& lock, Inquiry inquiry, Deadline deadline) {
   Timestamp now = kAfterEveryTtl;
   if (!inquiry.forced) {
-    ORRERY_ASSIGN_OR_RETURN(now, TakeTimestamp(pd_, deadline));
+    ORRERY_ASSIGN_OR_RETURN(now, pd_.GetTimestamp(deadline));
   }
   const bool expired = HasExpired(lock.lock_version(), lock.lock_ttl(), now);
   auto request = NewRequest<kvrpcpb::CheckTxnStatusRequest>();

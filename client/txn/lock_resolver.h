@@ -92,7 +92,4 @@ class LockResolver {
   Instant blocked_at_ = Instant::Min();
 };
 
-/// PdClient::GetTimestamp without an unknown outcome: nobody minds a timestamp that was lost.
-Result<Timestamp> TakeTimestamp(PdClient& pd, Deadline deadline);
-
 }  // namespace orrery

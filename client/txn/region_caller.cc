@@ -4,6 +4,7 @@
 
 #include "api/keys.h"
 #include "api/keyspace_context.h"
+#include "client/caller.h"
 #include "client/request_text.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_size.h"
@@ -179,10 +180,22 @@ void RegionCaller::AskPieces(std::vector<Piece> pieces, Fanout& fanout) {
 
 /// Follows the piece's keys through splits and moves. Errors of the pieces that it is cut into go to `fanout`.
 Status RegionCaller::FinishPiece(Piece piece, Fanout& fanout) {
-  Backoff backoff = NewBackoff();
-  while (true) {
+  std::vector<Bytes> left;
+  bool has_split = false;
+  const auto attempt = [&]() -> NextTry {
+    if (!left.empty()) {
+      ORRERY_RETURN_IF_ERROR(fanout.failed);
+      ORRERY_ASSIGN_OR_RETURN(std::vector<Piece> pieces, Cut(left, fanout.keyspace, fanout.deadline));
+      left.clear();
+      if (pieces.size() > 1) {
+        AskPieces(std::move(pieces), fanout);
+        return Status::Ok();
+      }
+      has_split = pieces[0].route->region.epoch.version > piece.route->region.epoch.version;
+      piece = std::move(pieces[0]);
+      if (has_split) return Status::Ok();
+    }
     Status status;
-    std::vector<Bytes> left;
     for (std::vector<Bytes>& request : piece.requests) {
       if (status.ok()) status = fanout.ask(piece.route, request);
       if (status.code() == StatusCode::kEpochNotMatch) {
@@ -193,28 +206,20 @@ Status RegionCaller::FinishPiece(Piece piece, Fanout& fanout) {
     }
     if (left.empty()) return status;
     ORRERY_PROBE(runtime_.probes, "client.txn.cut_anew");
-    if (fanout.deadline.PassedAt(runtime_.clock.Now())) return DeadlinePassed(Status::Ok());
-    Pause(backoff, fanout.deadline);
-    ORRERY_RETURN_IF_ERROR(fanout.failed);
-    ORRERY_ASSIGN_OR_RETURN(std::vector<Piece> pieces, Cut(left, fanout.keyspace, fanout.deadline));
-    if (pieces.size() > 1) {
-      AskPieces(std::move(pieces), fanout);
-      return Status::Ok();
-    }
-    // Backing off is for routes that stay stale, not for a region that keeps splitting.
-    if (pieces[0].route->region.epoch.version > piece.route->region.epoch.version) backoff = NewBackoff();
-    piece = std::move(pieces[0]);
-  }
+    return NextTry::Later(DeadlinePassed(Status::Ok()));
+  };
+  // Backing off is for routes that stay stale, so the pauses begin anew for a region that keeps splitting.
+  Status status = Retry(fanout.deadline, attempt);
+  while (std::exchange(has_split, false)) status = Retry(fanout.deadline, attempt);
+  return status;
 }
 
 Status RegionCaller::AtPlace(const KeyPlace& place, Deadline deadline, FunctionRef<Status(const Route&)> attempt) {
-  for (std::optional<Backoff> backoff;; Pause(*backoff, deadline)) {
+  return Retry(deadline, [&]() -> NextTry {
     ORRERY_ASSIGN_OR_RETURN(const Route route, Locate(place, deadline));
-    Status status = attempt(route);
-    if (status.code() != StatusCode::kEpochNotMatch) return status;
-    if (deadline.PassedAt(runtime().clock.Now())) return DeadlinePassed(status);
-    if (!backoff) backoff = NewBackoff();
-  }
+    const Status status = attempt(route);
+    return status.code() == StatusCode::kEpochNotMatch ? NextTry::Later(DeadlinePassed(status)) : status;
+  });
 }
 
 }  // namespace orrery

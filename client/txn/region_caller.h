@@ -8,13 +8,13 @@
 #include "api/keys.h"
 #include "api/proto/kvrpcpb.pb.h"
 #include "api/service.h"
-#include "client/backoff.h"
 #include "client/options.h"
 #include "client/region_error.h"
 #include "client/region_finder.h"
 #include "client/request_sender.h"
 #include "runtime/base/function_ref.h"
 #include "runtime/base/random.h"
+#include "runtime/fiber/retry.h"
 
 namespace orrery {
 
@@ -34,7 +34,7 @@ class LocalStore {
 };
 
 /// Brings requests about transactional keys to whoever leads their regions. Every such request may be repeated without
-/// harm, so it is sent until somebody answers. Many fibers may share one; all public functions but NewBackoff suspend.
+/// harm, so it is sent until somebody answers. Many fibers may share one; all functions that take a deadline suspend.
 class RegionCaller {
  public:
   using Route = std::shared_ptr<RegionCache::Route>;
@@ -84,8 +84,10 @@ class RegionCaller {
   /// The first attempt at a request goes directly to `store` if that seems to lead the region. It outlives the caller.
   /// Does not suspend.
   void set_local_store(LocalStore* store) { local_ = store; }
-  Backoff NewBackoff() { return sender_.NewBackoff(); }
-  void Pause(Backoff& backoff, Deadline deadline) { sender_.Pause(backoff, deadline); }
+  /// Calls orrery::Retry with the pauses of the client's options.
+  Status Retry(Deadline deadline, FunctionRef<NextTry()> attempt) {
+    return orrery::Retry(runtime_, sender_.NewBackoff(), deadline, attempt);
+  }
 
   Keyspace keyspace() const { return sender_.options().keyspace; }
   Runtime& runtime() { return runtime_; }

@@ -51,18 +51,16 @@ Status Snapshot::Note(const kvrpcpb::KeyError& error, Locks& locks) {
 }
 
 Status Snapshot::UntilClear(FunctionRef<Status(Locks&)> attempt, Deadline deadline) {
-  Backoff backoff = regions_.NewBackoff();
-  for (uint64_t attempts = 1;; ++attempts) {
+  bool is_first = true;
+  return regions_.Retry(deadline, [&]() -> NextTry {
     Locks locks;
     ORRERY_RETURN_IF_ERROR(attempt(locks));
     if (locks.empty()) return Status::Ok();
     const Result<bool> clear = resolver_.ClearForRead(locks, at_, known_, deadline);
-    if (!clear.ok() && clear.code() != StatusCode::kTimeout) return clear.status();
-    if (!clear.ok() || deadline.PassedAt(regions_.runtime().clock.Now())) {
-      return StayedLocked(locks.front());
-    }
-    if (!*clear || attempts > 1) regions_.Pause(backoff, deadline);
-  }
+    const Status locked = StayedLocked(locks.front());
+    if (!clear.ok()) return clear.code() == StatusCode::kTimeout ? locked : clear.status();
+    return std::exchange(is_first, false) && *clear ? NextTry::Now(locked) : NextTry::Later(locked);
+  });
 }
 
 Result<std::optional<Bytes>> Snapshot::Get(const Bytes& key, Deadline deadline) {

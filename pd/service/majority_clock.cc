@@ -6,13 +6,13 @@
 #include <tuple>
 
 #include "api/region.h"
+#include "client/caller.h"
 #include "client/inspect.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/mutex.h"
 #include "runtime/log.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "runtime/wall_ms.h"
 
@@ -76,14 +76,14 @@ std::optional<ClockReading> MajorityClock::Read(const std::set<StoreId>& voters,
       continue;
     }
     ++poll->pending;
-    rpc_.CallThen(Endpoint{NodeIdOf(store)}, ClusterMethod::kInspect, Bytes(), deadline,
-                  [poll, store, own, &clock](const RpcReply& reply) {
-                    const Result<clusterpb::ProcessInfo> info = ProcessInfoOf(reply);
-                    if (info.ok()) poll->answers[store] = {.at = clock.Now(), .wall_ms = info->wall_ms()};
-                    if (info.code() == StatusCode::kVersionMismatch) poll->answers[store] = own;
-                    --poll->pending;
-                    poll->changed.NotifyAll();
-                  });
+    Caller(runtime_, rpc_)
+        .Start(store, {ClusterMethod::kInspect}, deadline, [poll, store, own, &clock](const RpcReply& reply) {
+          const Result<clusterpb::ProcessInfo> info = ProcessInfoOf(reply);
+          if (info.ok()) poll->answers[store] = {.at = clock.Now(), .wall_ms = info->wall_ms()};
+          if (info.code() == StatusCode::kVersionMismatch) poll->answers[store] = own;
+          --poll->pending;
+          poll->changed.NotifyAll();
+        });
   }
   std::ignore = poll->changed.AwaitUntil(deadline, [&] {
     if (poll->pending == 0) return true;

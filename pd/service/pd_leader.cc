@@ -10,6 +10,7 @@
 #include "runtime/base/tunable_duration.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/change_scope.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/future.h"
 #include "runtime/fiber/scheduler.h"
@@ -219,6 +220,7 @@ Status PdLeader::Decide(const Decision& decision, Basis basis) {
       continue;
     }
     const Status proposed = Propose(*command);
+    if (proposed.ok()) ChangeScope::NoteChange();
     if (proposed.code() != StatusCode::kConflict) return proposed;
     ORRERY_PROBE(runtime_.probes, "pd.decided_again");
   }

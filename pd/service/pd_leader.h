@@ -34,7 +34,8 @@ struct Runtime;
 /// the store's loop.
 ///
 /// All functions that return a Result or a Status suspend; kNotLeader, kBusy and kUnknownOutcome (the leadership was
-/// lost before the outcome was known) besides what they name.
+/// lost before the outcome was known) besides what they name. Each change is noted in the fiber's ChangeScope, so that
+/// the dispatcher reports a failure after it as an unknown outcome.
 class PdLeader final : public LeadershipListener {
  public:
   /// Finds the applied state of this process's replica.

@@ -6,7 +6,6 @@
 #include "pd/gc.h"
 #include "pd/keyspaces.h"
 #include "pd/requests.h"
-#include "pd/service/after_change.h"
 #include "pd/service/pd_leader.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
@@ -136,7 +135,7 @@ Result<GcOverview> PdLeader::OrderService(const ServiceOrder& order) {
     const uint64_t lag_ms = std::min(LatestMs(state) - GivenMs(state), ServiceSafePoint::kNever - order.lifetime_ms);
     return DecideServiceSafePoint(state, order.service, order.safe_point, order.lifetime_ms + lag_ms, GivenMs(state));
   }));
-  return AfterChange(ShowGc());
+  return ShowGc();
 }
 
 Result<GcOverview> PdLeader::RaiseGcSafePoint(Timestamp wanted) {
@@ -147,7 +146,7 @@ Result<GcOverview> PdLeader::RaiseGcSafePoint(Timestamp wanted) {
     }
     return DecideGcSafePoint(state, wanted, GivenMs(state));
   }));
-  return AfterChange(ShowGc());
+  return ShowGc();
 }
 
 Status PdLeader::TryRaiseGcSafePoint(Timestamp wanted) {
@@ -168,14 +167,14 @@ Result<KeyspaceList> PdLeader::CreateKeyspace(const KeyspaceOverview& wanted, De
   ORRERY_ASSIGN_OR_RETURN(const Timestamp now, Timestamps(1, deadline));
   ORRERY_RETURN_IF_ERROR(
       Decide([&](const PdState& state) { return DecideKeyspace(state, wanted.name, wanted.id, now); }));
-  return AfterChange(ListKeyspaces());
+  return ListKeyspaces();
 }
 
 Result<KeyspaceList> PdLeader::DeleteKeyspace(const KeyspaceOverview& keyspace, Deadline deadline) {
   ORRERY_ASSIGN_OR_RETURN(const Timestamp now, Timestamps(1, deadline));
   ORRERY_RETURN_IF_ERROR(
       Decide([&](const PdState& state) { return DecideKeyspaceDeletion(state, keyspace.name, keyspace.id, now); }));
-  return AfterChange(ListKeyspaces());
+  return ListKeyspaces();
 }
 
 }  // namespace orrery

@@ -2,13 +2,13 @@
 
 #include <algorithm>
 
-#include "pd/service/after_change.h"
 #include "pd/service/pd_leader.h"
 #include "pd/settings.h"
 #include "pd/version_decisions.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/change_scope.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
 #include "runtime/runtime.h"
@@ -97,10 +97,7 @@ Result<PdLeader::SettingsView> PdLeader::ChangeSettings(const std::map<std::stri
     if (view.outdated) command.records.clear();
     return command;
   }));
-  if (!leads()) {
-    const Result<SettingsView> lost = NotLeading();
-    return changes.empty() || view.outdated ? lost : AfterChange(lost);
-  }
+  if (!leads()) return NotLeading();
   view.settings = SettingsOf(state_of_());
   view.revision = state_of_().decided_at();
   return view;
@@ -128,14 +125,12 @@ Result<uint64_t> PdLeader::AdvanceTime(uint64_t ms, Deadline deadline) {
   ORRERY_LOG(runtime_.log, LogLevel::kWarn, "pd", "the cluster's time is advanced by {} s on request",
              (ms - PhysicalMs(now)) / 1000);
   time_ = {.at = runtime_.clock.Now(), .ms = std::max(ms, PresentMs())};
-  const auto await_time = [&]() -> Result<uint64_t> {
-    while (PhysicalMs(now) < ms) {
-      ORRERY_RETURN_IF_ERROR(AwaitLimit(deadline));
-      ORRERY_ASSIGN_OR_RETURN(now, Timestamps(1, deadline));
-    }
-    return now.value();
-  };
-  return AfterChange(await_time());
+  ChangeScope::NoteChange();
+  while (PhysicalMs(now) < ms) {
+    ORRERY_RETURN_IF_ERROR(AwaitLimit(deadline));
+    ORRERY_ASSIGN_OR_RETURN(now, Timestamps(1, deadline));
+  }
+  return now.value();
 }
 
 /// The time that passed while nobody led is made up in one step, as soon as a majority confirms it. Never returns.

@@ -6,7 +6,8 @@
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
-#include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/change_scope.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -167,14 +168,10 @@ Status ChangeMembers(Store& store, RegionId region, const MembershipWish& wish, 
   LogIndex known = wish.as_of;
   LogIndex own;  // The last change proposed here, in own_term.
   Term own_term;
-  while (true) {
+  return Retry(runtime, Backoff::Every(store.parts().options.tick), deadline, [&]() -> NextTry {
     Peer* peer = store.Find(region);
     if (peer == nullptr) return Status(StatusCode::kNotMember, "no replica of region " + ToString(region) + " here");
     if (!peer->is_leader()) return peer->NotLeader();
-    if (deadline.PassedAt(runtime.clock.Now())) {
-      return Status(own > LogIndex() ? StatusCode::kUnknownOutcome : StatusCode::kTimeout,
-                    "the new members did not catch up before the deadline, or no quorum answered");
-    }
     if (peer->conf_since() > known) {
       if (peer->conf_since() != own || peer->raft().term() != own_term) {
         ORRERY_PROBE(runtime.probes, "region.member.outdated_wish");
@@ -194,14 +191,16 @@ Status ChangeMembers(Store& store, RegionId region, const MembershipWish& wish, 
       const Result<LogIndex> proposed = peer->ProposeConfChange(next.change);
       if (proposed.ok()) {
         ORRERY_ASSERT(proposed.value() == index);
+        ChangeScope::NoteChange();
         own = index;
         own_term = peer->raft().term();
       } else if (proposed.code() == StatusCode::kInvalidArgument) {
         return proposed.status();
       }
     }
-    runtime.scheduler.SleepFor(store.parts().options.tick);
-  }
+    return NextTry::Later({own > LogIndex() ? StatusCode::kUnknownOutcome : StatusCode::kTimeout,
+                           "the new members did not catch up before the deadline, or no quorum answered"});
+  });
 }
 
 }  // namespace orrery

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/protocol/large_messages.h"
+#include "client/caller.h"
 #include "client/pd_client.h"
 #include "pd/etcd/etcd_keys.h"
 #include "pd/etcd/etcd_limits.h"
@@ -11,8 +12,6 @@
 #include "raft/region/store.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/fiber.h"
-#include "runtime/fiber/scheduler.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -99,7 +98,8 @@ Result<etcdcallpb::Reply> EtcdMember::Execute(etcdcallpb::Call& call, Deadline d
 }
 
 Result<etcdcallpb::Reply> EtcdMember::Read(const etcdcallpb::Call& call, Deadline deadline) {
-  const Result<Bytes> answer = parts_.pd.Ask(ClusterMethod::kEtcd, call.SerializeAsString(), deadline);
+  const Result<Bytes> answer =
+      parts_.pd.Ask({ClusterMethod::kEtcd, call.SerializeAsString(), MethodEffect::kRead}, deadline);
   // While an earlier release is a member, no key can have been written.
   if (answer.code() == StatusCode::kVersionMismatch) return ReadEtcdLocally(call, EtcdState());
   if (!answer.ok()) return EtcdTimedOut();
@@ -112,26 +112,27 @@ Result<etcdcallpb::Reply> EtcdMember::Read(const etcdcallpb::Call& call, Deadlin
 }
 
 Result<etcdcallpb::Reply> EtcdMember::Write(etcdcallpb::Call& call, Deadline deadline) {
-  constexpr Duration kRetryPause = milliseconds(50);
-  Runtime& runtime = parts_.runtime;
-  while (!deadline.PassedAt(runtime.clock.Now())) {
-    // A write gets one attempt, so it goes only to a leader that has answered in the present term.
+  Caller caller(parts_.runtime, parts_.rpc);
+  Status no_leader;
+  const SendOutcome outcome = caller.Send({ClusterMethod::kEtcd}, deadline, [&](SendOutcome& so_far) {
+    // A write is delivered at most once, so it goes only to a leader that has answered in the present term.
     if (!leader_.valid() || !KnowsLeader() || peer()->term() != term_) {
-      ORRERY_RETURN_IF_ERROR(Read(etcdcallpb::Call(), deadline).status());
-      if (!leader_.valid()) continue;
+      no_leader = Read(etcdcallpb::Call(), deadline).status();
+      if (!no_leader.ok()) return Caller::Next::kDone;
+      if (!leader_.valid()) return Caller::Next::kAwaitLeader;
     }
     call.set_term(term_.value());
     call.set_sender(sender_);
     call.set_number(++writes_);
-    const RpcReply reply =
-        parts_.rpc.CallForReply(Endpoint{NodeIdOf(leader_)}, ClusterMethod::kEtcd, call.SerializeAsString(), deadline);
-    if (reply.ok()) return ParseEtcdReply(reply.payload);
-    leader_ = StoreId();
-    // Any refusal may be the answer to a second copy, after the first has taken effect.
-    if (reply.status.code() == StatusCode::kNotLeader) return EtcdError(StatusCode::kUnavailable, "leader changed");
-    if (reply.answered || !IsRetryable(reply.status.code())) break;
-    runtime.scheduler.SleepFor(kRetryPause);
-  }
+    const bool again =
+        caller.Attempt(leader_, {ClusterMethod::kEtcd, call.SerializeAsString()}, deadline, so_far).has_value();
+    if (!so_far.status.ok()) leader_ = StoreId();
+    return again ? Caller::Next::kAwaitLeader : Caller::Next::kDone;
+  });
+  ORRERY_RETURN_IF_ERROR(no_leader);
+  if (outcome.status.ok()) return ParseEtcdReply(outcome.payload);
+  // etcd's clients take both errors for an unknown outcome.
+  if (outcome.status.code() == StatusCode::kNotLeader) return EtcdError(StatusCode::kUnavailable, "leader changed");
   return EtcdTimedOut();
 }
 

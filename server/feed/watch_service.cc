@@ -7,6 +7,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
@@ -159,12 +160,13 @@ class WatchService::Handler final : public FiberStream<watchpb::WatchRequest> {
 
   /// Waits while the batches of other feeds take the room. kBusy. Suspends.
   Status AwaitRoom(const GrpcServerCall& call, HeldBatch& held) {
-    for (const Deadline deadline = Soon();; parts_.runtime.scheduler.SleepFor(kWatchRoomPause)) {
+    return Retry(parts_.runtime, Backoff::Every(kWatchRoomPause), Soon(), [&]() -> NextTry {
       ORRERY_RETURN_IF_ERROR(CheckPresent(call));
-      Status room = held.Hold(batch_bytes_);
-      if (room.ok() || service_.held_bytes_ == 0 || deadline.PassedAt(parts_.runtime.clock.Now())) return room;
+      const Status room = held.Hold(batch_bytes_);
+      if (room.ok() || service_.held_bytes_ == 0) return room;
       service_.EndStalledFeed(MemoryAccount::kTinyBytes);
-    }
+      return NextTry::Later(room);
+    });
   }
 
   Status Deliver(GrpcServerCall& call, const FeedScope& scope, FeedBatch& batch, const Moment& cursor) {

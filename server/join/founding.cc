@@ -9,14 +9,15 @@
 #include "api/access_denied.h"
 #include "client/admin_client.h"
 #include "client/await_serving.h"
+#include "client/caller.h"
 #include "client/pd_client.h"
 #include "client/settings_client.h"
 #include "client/upgrade_client.h"
 #include "runtime/address_book.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/fiber/scheduler.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/join/founding_mark.h"
 
@@ -40,7 +41,9 @@ Deadline Within(Runtime& runtime, Duration span, Deadline deadline) {
 
 Result<AdoptResponse> SendAdopt(const ClusterLine& line, NodeId node, const AdoptRequest& request, Deadline deadline) {
   ORRERY_ASSIGN_OR_RETURN(const Bytes answer,
-                          line.rpc.Call(Endpoint{node}, ClusterMethod::kAdopt, request.SerializeAsString(), deadline));
+                          Caller(line.runtime, line.rpc)
+                              .CallOnce(node, {ClusterMethod::kAdopt, request.SerializeAsString()}, deadline)
+                              .ToResult());
   return ParseClusterMessage<AdoptResponse>(answer);
 }
 
@@ -61,14 +64,13 @@ bool NeedsOperator(const Status& status) {
 /// one instant, so a refusal counts only when the next attempt meets it again.
 Status Persist(Runtime& runtime, Deadline deadline, FunctionRef<Status()> attempt) {
   Status last;
-  while (true) {
+  return Retry(runtime, Backoff::Every(kFoundingPause), deadline, [&]() -> NextTry {
     const Status status = attempt();
     if (status.ok() || (NeedsOperator(status) && status == last)) return status;
-    // An attempt that the deadline cut short says less than the one before it.
+    // An attempt that the deadline cut short says less than the one before it, whatever their codes.
     if (last.ok() || !deadline.PassedAt(runtime.clock.Now())) last = status;
-    runtime.scheduler.SleepUntil(Within(runtime, kFoundingPause, deadline).at());
-    if (deadline.PassedAt(runtime.clock.Now())) return last;
-  }
+    return NextTry::Later(last);
+  });
 }
 
 /// What answers at one endpoint.
@@ -151,7 +153,8 @@ class EndpointSurvey {
   }
 
   Status AskEarlierRelease(const ClusterLine& line, EndpointState& state) {
-    const Result<Bytes> answer = line.rpc.Call(Endpoint{state.greeting.node}, KvMethod::kIdentify, Bytes(), Soon());
+    const Result<Bytes> answer =
+        Caller(line.runtime, line.rpc).CallOnce(state.greeting.node, {KvMethod::kIdentify}, Soon()).ToResult();
     if (!answer.ok()) return Unreachable(state.endpoint, answer.status());
     ORRERY_ASSIGN_OR_RETURN(const IdentifyResponse identity, Decode<IdentifyResponse>(*answer));
     state.answer.set_address(identity.address);

@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "api/kv_api.h"
+#include "client/caller.h"
 #include "runtime/address_book.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/health/damage_repair.h"
 #include "server/health/rebuild_rules.h"
@@ -86,7 +86,7 @@ bool IdChoice::IsRunning(StoreId store) {
   if (known == nullptr) return false;
   // A store that is being drained has that condition whether it runs or not.
   return known->condition() == StoreCondition::kUp ||
-         line_.rpc.Call(Endpoint{NodeIdOf(store)}, KvMethod::kIdentify, Bytes(), Soon()).ok();
+         Caller(line_.runtime, line_.rpc).CallOnce(store, {KvMethod::kIdentify}, Soon()).ok();
 }
 
 StoreId IdChoice::OwnerOfAddress() const {

@@ -3,12 +3,12 @@
 #include <fmt/core.h>
 
 #include "api/keys.h"
+#include "client/caller.h"
 #include "runtime/base/hex.h"
 #include "runtime/base/parse_digits.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/random.h"
 #include "runtime/clock.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/page/survey_json.h"
 #include "server/redis/data/layout.h"
@@ -129,17 +129,14 @@ void ClusterPage::Refresh() {
 /// Of the stores that answered the survey. Suspends.
 Bytes ClusterPage::History() {
   const Deadline deadline = Deadline::After(runtime_.clock.Now(), ClusterSurvey::kPatience);
-  std::map<StoreId, RpcCall> calls;
+  std::vector<StoreId> stores;
   for (const StoreFindings& store : survey_.findings().stores) {
-    const StoreId id = store.overview.store;
-    if (store.activity() != nullptr)
-      calls[id] = rpc_.CallAsync(Endpoint{NodeIdOf(id)}, ClusterMethod::kHistory, Bytes(), deadline);
+    if (store.activity() != nullptr) stores.push_back(store.overview.store);
   }
   std::map<StoreId, clusterpb::History> histories;
-  for (auto& [store, call] : calls) {
-    const RpcReply reply = call.Get();
-    Result<clusterpb::History> history =
-        reply.ok() ? ParseClusterMessage<clusterpb::History>(reply.payload) : reply.status;
+  for (auto& [store, history] :
+       Caller(runtime_, rpc_)
+           .CallAll(stores, {ClusterMethod::kHistory}, deadline, ParseClusterMessage<clusterpb::History>)) {
     if (history.ok()) histories[store] = *std::move(history);
   }
   return HistoryJson(histories);

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <set>
 
+#include "client/caller.h"
 #include "client/pd_client.h"
 #include "raft/region/store.h"
 #include "runtime/address_book.h"
 #include "runtime/clock.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -172,12 +172,13 @@ void ClusterSurvey::Ask(std::span<StoreFindings> stores, ClusterHeat& heat) {
   clusterpb::InspectRequest inspect;
   inspect.set_activity(true);
   const Deadline deadline = Patience();
-  std::vector<RpcCall> traffic_calls;
-  std::vector<RpcCall> inspect_calls;
+  Caller caller(parts_.runtime, parts_.rpc);
+  std::vector<PendingCall> traffic_calls;
+  std::vector<PendingCall> inspect_calls;
   for (const StoreFindings& store : stores) {
-    const Endpoint to{NodeIdOf(store.overview.store)};
-    traffic_calls.push_back(parts_.rpc.CallAsync(to, TrafficMethod::kReport, Bytes(), deadline));
-    inspect_calls.push_back(parts_.rpc.CallAsync(to, ClusterMethod::kInspect, inspect.SerializeAsString(), deadline));
+    const StoreId to = store.overview.store;
+    traffic_calls.push_back(caller.Start(to, {TrafficMethod::kReport}, deadline));
+    inspect_calls.push_back(caller.Start(to, {ClusterMethod::kInspect, inspect.SerializeAsString()}, deadline));
   }
   for (size_t i = 0; i < stores.size(); ++i) {
     const RpcReply traffic = traffic_calls[i].Get();

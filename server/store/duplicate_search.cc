@@ -4,6 +4,7 @@
 
 #include "api/kv_api.h"
 #include "api/pd_api.h"
+#include "client/caller.h"
 #include "client/inspect.h"
 #include "runtime/address_book.h"
 #include "runtime/clock.h"
@@ -89,7 +90,7 @@ DuplicateSearch::Sighting DuplicateSearch::Look(Duration timeout) {
   if (drivers_.empty() && believed.dialled_first.size() == 1) in_use = *believed.dialled_first.begin();
 
   // Asked last: the other one must still be there when this one exits.
-  const Result<clusterpb::ProcessInfo> info = InspectProcesses(rpc_, {store_}, In(timeout)).at(store_);
+  const Result<clusterpb::ProcessInfo> info = InspectProcesses(client_, rpc_, {store_}, In(timeout)).at(store_);
   // Release 0.1.0 never exits by itself.
   if (info.code() == StatusCode::kVersionMismatch) return {.address = *other, .is_older = true};
   if (!info.ok() || in_use == address_) return {};
@@ -103,14 +104,11 @@ DuplicateSearch::Sighting DuplicateSearch::Look(Duration timeout) {
 DuplicateSearch::Whereabouts DuplicateSearch::AskWitnesses(Duration timeout) {
   clusterpb::InspectRequest request;
   request.set_locate_store(store_.value());
-  std::vector<RpcCall> calls;
-  for (const StoreId witness : witnesses_) {
-    const Endpoint to{NodeIdOf(witness)};
-    calls.push_back(rpc_.CallAsync(to, ClusterMethod::kInspect, request.SerializeAsString(), In(timeout)));
-  }
+  const auto infos = Caller(client_, rpc_)
+                         .CallAll(witnesses_, {ClusterMethod::kInspect, request.SerializeAsString()}, In(timeout),
+                                  ParseClusterMessage<clusterpb::ProcessInfo>);
   Whereabouts believed{.addresses = {listed_address_}, .dialled_first = {}};
-  for (RpcCall& call : calls) {
-    const Result<clusterpb::ProcessInfo> info = ProcessInfoOf(call.Get());
+  for (const auto& [witness, info] : infos) {
     if (!info.ok() || info->located().empty()) continue;
     believed.addresses.insert(info->located().begin(), info->located().end());
     believed.dialled_first.insert(info->located(0));
@@ -121,13 +119,8 @@ DuplicateSearch::Whereabouts DuplicateSearch::AskWitnesses(Duration timeout) {
 /// The registered address, which the leader knows even if it runs release 0.1.0 or holds no data; empty if no member
 /// says. Each is asked once: when the whole cluster starts, there is no leader to wait for.
 std::string DuplicateSearch::AskPlacementDriver(Duration timeout) {
-  std::vector<RpcCall> calls;
-  for (const StoreId member : drivers_) {
-    calls.push_back(rpc_.CallAsync(Endpoint{NodeIdOf(member)}, PdMethod::kOverview, Bytes(), In(timeout)));
-  }
-  for (RpcCall& call : calls) {
-    const RpcReply reply = call.Get();
-    const Result<PdOverview> overview = reply.status.ok() ? DecodePd<PdOverview>(reply.payload) : reply.status;
+  for (const auto& [member, overview] :
+       Caller(client_, rpc_).CallAll(drivers_, {PdMethod::kOverview}, In(timeout), DecodePd<PdOverview>)) {
     if (!overview.ok()) continue;
     for (const StoreOverview& store : overview->stores) {
       if (store.store == store_) return store.address;
@@ -145,7 +138,7 @@ std::optional<std::string> DuplicateSearch::Identify(std::set<std::string> addre
   client_.addresses.Remove(node);
   if (addresses.empty()) return std::nullopt;
   for (const std::string& address : addresses) client_.addresses.AddFallback(node, address);
-  const Result<Bytes> answer = rpc_.Call(Endpoint{node}, KvMethod::kIdentify, Bytes(), In(timeout));
+  const Result<Bytes> answer = Caller(client_, rpc_).CallOnce(node, {KvMethod::kIdentify}, In(timeout)).ToResult();
   if (!answer.ok()) return std::nullopt;
   const Result<IdentifyResponse> other = Decode<IdentifyResponse>(*answer);
   return other.ok() ? std::optional(other->address) : std::nullopt;

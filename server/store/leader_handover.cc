@@ -91,7 +91,7 @@ LeaderHandover::Candidates LeaderHandover::Ask(const std::set<StoreId>& stores) 
   // Half the timeout: where disks hang together, the others are about to notice as well.
   const auto waiting_max_ms = static_cast<uint64_t>(parts_.sync_timeout / 2 / milliseconds(1));
   Candidates candidates;
-  for (const auto& [store, info] : InspectProcesses(parts_.rpc, stores, deadline)) {
+  for (const auto& [store, info] : InspectProcesses(parts_.runtime, parts_.rpc, stores, deadline)) {
     if (info.code() == StatusCode::kVersionMismatch) candidates[store] = {};
     if (!info.ok() || info->sync_waiting_ms() >= waiting_max_ms) continue;
     const uint32_t rank = std::max(info->fitness().leader_rank(), info->fitness().disk_slow() ? kSlowRank : 0);

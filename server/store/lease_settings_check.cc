@@ -30,7 +30,7 @@ Status CompareLeaseSettings(Runtime& runtime, RpcClient& rpc, const ProcessServi
   // Taken before asking: of two that started together, rather both end than neither.
   const clusterpb::ProcessInfo own = self.Describe();
   const Deadline deadline = Deadline::After(runtime.clock.Now(), kLeaseCheckInterval);
-  for (const auto& [store, info] : InspectProcesses(rpc, peers, deadline)) {
+  for (const auto& [store, info] : InspectProcesses(runtime, rpc, peers, deadline)) {
     if (info.ok() ? LeasesAgree(own, *info) : info.code() == StatusCode::kVersionMismatch) {
       peers.erase(store);
     } else if (info.ok() && info->uptime_ms() >= own.uptime_ms()) {

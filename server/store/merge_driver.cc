@@ -2,14 +2,15 @@
 
 #include <algorithm>
 
+#include "client/caller.h"
 #include "client/pd_client.h"
 #include "raft/region/store.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/store/merge_service.h"
 #include "server/store/orphan_remover.h"
@@ -111,12 +112,9 @@ bool MergeDriver::AwaitFrozen(const MergeAttempt& attempt) {
   const Deadline deadline = Soon();
   // They cannot change while the target expects, and `absorb` has an effect only then.
   const std::vector<RegionMember> members = MembersOf(attempt.target);
-  while (!deadline.PassedAt(runtime_.clock.Now())) {
-    if (std::ranges::all_of(Ask(members, clusterpb::MergeRequest::FREEZE, attempt, deadline), IsReadyToMerge))
-      return true;
-    runtime_.scheduler.SleepFor(kMergeRetry);
-  }
-  return false;
+  return PollUntil(runtime_, kMergeRetry, deadline, [&] {
+    return std::ranges::all_of(Ask(members, clusterpb::MergeRequest::FREEZE, attempt, deadline), IsReadyToMerge);
+  });
 }
 
 /// True once the source is past the version at which it could freeze.
@@ -142,14 +140,14 @@ MergeDriver::Answers MergeDriver::Ask(const std::vector<RegionMember>& members, 
   clusterpb::MergeRequest request;
   request.set_step(step);
   request.set_attempt(EncodeMergeAttempt(attempt));
-  std::vector<RpcCall> calls;
+  std::vector<PendingCall> calls;
   for (const RegionMember& member : members) {
     request.set_incarnation(member.life.incarnation.value());
-    calls.push_back(rpc_.CallAsync(Endpoint{NodeIdOf(member.life.store)}, ClusterMethod::kMerge,
-                                   request.SerializeAsString(), deadline));
+    calls.push_back(Caller(runtime_, rpc_)
+                        .Start(member.life.store, {ClusterMethod::kMerge, request.SerializeAsString()}, deadline));
   }
   Answers answers;
-  for (RpcCall& call : calls) {
+  for (PendingCall& call : calls) {
     const RpcReply reply = call.Get();
     answers.push_back(reply.status.ok() ? ParseClusterMessage<clusterpb::MergeResponse>(reply.payload) : reply.status);
   }

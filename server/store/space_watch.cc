@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/cluster_api.h"
+#include "client/caller.h"
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -11,7 +12,6 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
 #include "runtime/offload.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/rpc/rpc_server.h"
 #include "runtime/runtime.h"
 
@@ -141,15 +141,11 @@ void SpaceWatch::Exchange() {
     for (const RegionMember& member : peer->region().members) stores.insert(member.life.store);
   }
   stores.erase(store_.parts().self.store);
-  std::map<StoreId, RpcCall> calls;
-  for (const StoreId store : stores) {
-    calls[store] = rpc_.CallAsync(Endpoint{NodeIdOf(store)}, ClusterMethod::kSpace, Notice(), deadline);
-  }
-  for (auto& [store, call] : calls) {
-    const RpcReply reply = call.Get();
-    const auto notice = ParseClusterMessage<clusterpb::SpaceNotice>(reply.payload);
-    if (!notice.ok() || (!reply.status.ok() && reply.status.code() != StatusCode::kVersionMismatch)) continue;
-    Note(store, Incarnation(notice->incarnation()), SpaceLevelOf(notice->level()));
+  for (const auto& [store, notice] :
+       Caller(runtime_, rpc_)
+           .CallAll(stores, {ClusterMethod::kSpace, Notice()}, deadline, ParseClusterMessage<clusterpb::SpaceNotice>)) {
+    if (notice.ok()) Note(store, Incarnation(notice->incarnation()), SpaceLevelOf(notice->level()));
+    if (notice.code() == StatusCode::kVersionMismatch) Note(store, Incarnation(), SpaceLevelOf(0));
   }
   has_exchanged_ = true;
 }

@@ -56,7 +56,7 @@ Status VersionGate::ChangeMembers(RegionId region, const MembershipWish& wish, D
     const RegionMember* member = peer->region().MemberOn(joiner.life.store);
     if (member != nullptr && member->life == joiner.life) continue;
     if (!joiner.address.empty()) runtime_.addresses.AddFallback(NodeIdOf(joiner.life.store), joiner.address);
-    const Status prepared = PrepareVersion(rpc_, joiner.life, prepared_version(), deadline);
+    const Status prepared = PrepareVersion(runtime_, rpc_, joiner.life, prepared_version(), deadline);
     if (prepared.code() == StatusCode::kVersionMismatch) return prepared;
     if (!prepared.ok()) return Status(StatusCode::kUnavailable, std::string(prepared.message()));
     ORRERY_PROBE(runtime_.probes, "server.version.joiner_prepared");

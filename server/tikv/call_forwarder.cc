@@ -5,12 +5,12 @@
 #include <utility>
 
 #include "api/cluster_api.h"
+#include "client/caller.h"
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/mutex.h"
 #include "runtime/fiber/scheduler.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/rpc/rpc_server.h"
 #include "runtime/runtime.h"
 #include "server/store/links/link_table.h"
@@ -130,9 +130,10 @@ class CallForwarder::Handler final : public GrpcHandler {
     const Parts& parts = forwarder_.parts_;
     ORRERY_PROBE(parts.runtime.probes, "server.tikv.call_forwarded");
     ++open_;
-    parts.rpc.CallThen(Endpoint{NodeIdOf(target_)}, ClusterMethod::kForward, request.SerializeAsString(),
-                       call.deadline().Earlier(Deadline::After(parts.runtime.clock.Now(), kForwardedCallTimeout)),
-                       [this, held = call.shared_from_this()](const RpcReply& reply) { OnReply(*held, reply); });
+    Caller(parts.runtime, parts.rpc)
+        .Start(target_, {ClusterMethod::kForward, request.SerializeAsString()},
+               call.deadline().Earlier(Deadline::After(parts.runtime.clock.Now(), kForwardedCallTimeout)),
+               [this, held = call.shared_from_this()](const RpcReply& reply) { OnReply(*held, reply); });
   }
 
   void OnReply(GrpcServerCall& call, const RpcReply& reply) {

@@ -7,8 +7,8 @@
 
 #include "client/pd_client.h"
 #include "pd/gc.h"
-#include "pd/service/after_change.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/change_scope.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -34,8 +34,8 @@ Result<GcOverview> AdvanceForClient(Timestamp target, FunctionRef<Result<GcOverv
                                     FunctionRef<Result<GcOverview>(const ServiceOrder&)> order) {
   ORRERY_RETURN_IF_ERROR(raise(target).status());  // Refuses a future target before it is recorded.
   const ServiceOrder hold{.service = kGcWorker, .safe_point = target, .lifetime_ms = ServiceSafePoint::kNever};
-  ORRERY_RETURN_IF_ERROR(AfterChange(order(hold)).status());
-  return AfterChange(raise(target));  // Now past the client's previous hold.
+  ORRERY_RETURN_IF_ERROR(order(hold).status());
+  return raise(target);  // Now past the client's previous hold.
 }
 
 ClientGc::ClientGc(Runtime& runtime, PdClient* pd)
@@ -61,7 +61,7 @@ Status ClientGc::Advance(Timestamp target, Deadline deadline) {
   const auto order = [&](const ServiceOrder& hold) {
     return pd_->Call<GcOverview>(PdAdminMethod::kServiceSafePoint, EncodePd(hold), deadline);
   };
-  ORRERY_ASSIGN_OR_RETURN(const GcOverview gc, AdvanceForClient(target, raise, order));
+  ORRERY_ASSIGN_OR_RETURN(const GcOverview gc, AsOneChange([&] { return AdvanceForClient(target, raise, order); }));
   if (gc.safe_point >= target) reached_ = std::max(reached_, target);
   return Status::Ok();
 }

@@ -7,7 +7,7 @@
 #include "raft/region/store.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/future.h"
-#include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/runtime.h"
 #include "server/store/region_error.h"
 #include "server/tikv/tikv_keys.h"
@@ -91,7 +91,7 @@ Status RegionSplitter::Split(const kvrpcpb::SplitRegionRequest& request, Deadlin
   ORRERY_ASSIGN_OR_RETURN(const std::vector<Bytes> borders, BordersOf(request, before));
   if (!borders.empty()) {
     ORRERY_ASSIGN_OR_RETURN(const uint64_t first, pd_->GetIds(static_cast<uint32_t>(borders.size()), deadline));
-    while (true) {
+    ORRERY_RETURN_IF_ERROR(Retry(runtime_, Backoff::Every(kTryAgain), deadline, [&]() -> NextTry {
       ORRERY_ASSIGN_OR_RETURN(peer, FindAddressed(store_, request.context()));
       std::vector<SplitPart> parts;
       for (const Bytes& border : borders) parts.push_back({.region = RegionId(first + parts.size()), .end = border});
@@ -101,13 +101,11 @@ Status RegionSplitter::Split(const kvrpcpb::SplitRegionRequest& request, Deadlin
         promise.Set(std::move(outcome));
       });
       const Result<ApplyOutcome> outcome = future.Get(deadline);
-      if (outcome.ok() && outcome->code == StatusCode::kOk) break;
+      if (outcome.ok() && outcome->code == StatusCode::kOk) return Status::Ok();
       // An earlier split, or a change of members, has to settle first.
       const bool settles = outcome.ok() || outcome.code() == StatusCode::kConflict;
-      if (!settles) return outcome.status();
-      if (deadline.PassedAt(runtime_.clock.Now())) return Status(StatusCode::kTimeout, "the region is still changing");
-      runtime_.scheduler.SleepFor(kTryAgain);
-    }
+      return settles ? NextTry::Later({StatusCode::kTimeout, "the region is still changing"}) : outcome.status();
+    }));
   }
   const TikvApi api = request.context().api_version() == kvrpcpb::APIVersion::V2 ? TikvApi::kV2
                       : request.is_raw_kv()                                      ? TikvApi::kRaw

@@ -5,13 +5,13 @@
 #include "api/cluster_api.h"
 #include "api/kv_api.h"
 #include "api/proto/schedulerpb.pb.h"
+#include "client/caller.h"
 #include "client/pd_client.h"
 #include "pd/pd_machine.h"
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/tikv/tikv_pd_add.h"
 
@@ -141,9 +141,12 @@ Status TikvPd::AskLeaderFor(const char* path, google::protobuf::MessageLite& res
     request.set_listener(PdDoorOf(api_));
     request.set_path(path);
     request.set_caller_store(parts_.config.store.value());
-    const Endpoint leader{NodeIdOf(group.leader_store)};
-    ORRERY_ASSIGN_OR_RETURN(const Bytes reply,
-                            parts_.rpc.Call(leader, ClusterMethod::kForward, request.SerializeAsString(), deadline));
+    const StoreId leader = group.leader_store;
+    ORRERY_ASSIGN_OR_RETURN(
+        const Bytes reply,
+        Caller(parts_.runtime, parts_.rpc)
+            .CallOnce(leader, {ClusterMethod::kForward, request.SerializeAsString(), MethodEffect::kRead}, deadline)
+            .ToResult());
     return ParseClusterMessage<clusterpb::ForwardResponse>(reply);
   };
   const Result<clusterpb::ForwardResponse> forwarded = ask();

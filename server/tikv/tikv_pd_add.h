@@ -4,8 +4,9 @@
 
 #include "pd/service/pd_leader.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/change_scope.h"
 #include "runtime/fiber/fiber.h"
-#include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/runtime.h"
 #include "server/tikv/serve_unary.h"
 #include "server/tikv/tikv_pd.h"
@@ -41,7 +42,7 @@ void TikvPd::AwaitLeader(Ready ready) const {
   constexpr Duration kPdTimeout = milliseconds(2500);  // Clients wait three seconds.
   constexpr Duration kLookAgain = milliseconds(50);
   const Deadline deadline = Deadline::After(parts_.runtime.clock.Now(), kPdTimeout);
-  while (!ready() && !deadline.PassedAt(parts_.runtime.clock.Now())) parts_.runtime.scheduler.SleepFor(kLookAgain);
+  PollUntil(parts_.runtime, kLookAgain, deadline, ready);
 }
 
 /// Refuses what is meant for another cluster, and says in the answer whose it is.
@@ -56,7 +57,7 @@ Status TikvPd::Run(Serve<Request, Response> serve, const Request& request, Respo
     }
   }
   response.mutable_header()->set_cluster_id(cluster);
-  return (this->*serve)(request, response);
+  return AsOneChange([&] { return (this->*serve)(request, response); });
 }
 
 template <class Request, class Response>

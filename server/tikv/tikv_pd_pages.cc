@@ -9,9 +9,9 @@
 
 #include "api/protocol/http/http_fetch.h"
 #include "api/traffic_api.h"
+#include "client/caller.h"
 #include "runtime/base/hex.h"
 #include "runtime/clock.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/tikv/resolved_timestamp.h"
 #include "server/tikv/tikv_pd_add.h"
@@ -259,15 +259,13 @@ HttpResponse TikvPd::RegionPage(std::string_view id) const {
 /// Stores count requests, not bytes. One that does not answer is left out. Requires: this process leads.
 Bytes TikvPd::HotRegionsPage(bool writes) {
   const Deadline deadline = Deadline::After(parts_.runtime.clock.Now(), kPingPatience);
-  std::vector<std::pair<StoreId, RpcCall>> calls;
+  std::vector<StoreId> stores;
   for (const auto& [id, store] : parts_.leader.coordinator()->view().stores()) {
-    if (store.report.leaders == 0) continue;
-    calls.emplace_back(id, parts_.rpc.CallAsync({NodeIdOf(id)}, TrafficMethod::kReport, Bytes(), deadline));
+    if (store.report.leaders > 0) stores.push_back(id);
   }
   Json by_leader = Json::object();
-  for (auto& [id, call] : calls) {
-    const RpcReply reply = call.Get();
-    const Result<TrafficReport> report = reply.status.ok() ? DecodeTrafficReport(reply.payload) : reply.status;
+  for (const auto& [id, report] :
+       Caller(parts_.runtime, parts_.rpc).CallAll(stores, {TrafficMethod::kReport}, deadline, DecodeTrafficReport)) {
     if (!report.ok() || !parts_.leader.leads()) continue;
     for (const HotRegion& hot : report->regions) {
       const RegionReport* const known = parts_.leader.coordinator()->view().regions().Find(hot.region);

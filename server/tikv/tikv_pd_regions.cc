@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "runtime/clock.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "server/tikv/tikv_pd_add.h"
@@ -180,8 +181,8 @@ Status TikvPd::SplitRegions(const pdpb::SplitRegionsRequest& request, pdpb::Spli
   rows.erase(std::unique(rows.begin(), rows.end()), rows.end());
   const size_t wanted = std::max<size_t>(rows.size(), 1);
   const Deadline deadline = Deadline::After(parts_.runtime.clock.Now(), kSplitPatience);
-  while (!rows.empty() && !deadline.PassedAt(parts_.runtime.clock.Now())) {
-    if (!parts_.leader.leads()) return Status(StatusCode::kNotLeader, "SplitRegions");
+  PollUntil(parts_.runtime, kLookAgain, deadline, [&] {
+    if (!parts_.leader.leads()) return true;
     std::map<RegionId, std::vector<Bytes>> left;
     for (const Bytes& row : rows) {
       const RegionReport* report = parts_.leader.coordinator()->view().regions().FindByKey(row);
@@ -201,8 +202,9 @@ Status TikvPd::SplitRegions(const pdpb::SplitRegionsRequest& request, pdpb::Spli
           parts_.leader.ChangeRegion({.kind = RegionWish::Kind::kSplit, .region = region, .keys = std::move(keys)})
               .ok());
     }
-    if (!rows.empty()) parts_.runtime.scheduler.SleepFor(kLookAgain);
-  }
+    return rows.empty();
+  });
+  if (!rows.empty() && !parts_.leader.leads()) return Status(StatusCode::kNotLeader, "SplitRegions");
   response.set_finished_percentage((wanted - rows.size()) * 100 / wanted);
   return Status::Ok();
 }

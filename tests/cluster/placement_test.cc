@@ -84,7 +84,8 @@ TEST_CASE("Placement: the current regions include a split that the placement dri
       CHECK(host.admin().Split(RowKey(KeyMode::kRaw, Keyspace(), "m"), RegionId(77), deadline).ok());
       host.runtime().scheduler.SleepFor(seconds(3));
       if (host.pd().Overview(deadline).value().regions.size() < 3) ++unheard;
-      const RegionMap<Region> regions = cli::ListCurrentRegions(host.pd(), host.rpc(), deadline).value();
+      const RegionMap<Region> regions =
+          cli::ListCurrentRegions(host.runtime(), host.pd(), host.rpc(), deadline).value();
       CHECK(regions.size() == 3);
       CHECK_FALSE(regions.FirstGap().has_value());
     }}));

@@ -55,7 +55,8 @@ Result<UpgradeStatus> UpgradeWorkload::Show(Step& step) {
     }
     if (!is_member) continue;
     // It may have been prepared, and been given a replica, since it answered.
-    const auto again = InspectProcesses(*step.client.rpc, {process.store}, step.deadline).at(process.store);
+    const auto again =
+        InspectProcesses(step.client.runtime, *step.client.rpc, {process.store}, step.deadline).at(process.store);
     const bool unprepared =
         again.ok() && again->incarnation() == process.incarnation.value() && again->prepared_version() < status.version;
     ORRERY_RETURN_IF_ERROR(

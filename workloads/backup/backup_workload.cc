@@ -34,16 +34,10 @@ Status AskRaw(WorkloadClient& client, Keyspace keyspace, const Bytes& key, Store
   request.mutable_context()->set_api_version(kvrpcpb::APIVersion::V2);
   request.set_key(PlainKey(KeyMode::kRaw, keyspace, key));
   RegionCaller& regions = client.transactions->regions();
-  Backoff backoff = regions.NewBackoff();
-  while (true) {
-    ORRERY_ASSIGN_OR_RETURN(const RegionCaller::Route route,
-                            regions.Locate({.row_key = RowKey(KeyMode::kRaw, keyspace, key)}, deadline));
-    const Status status = regions.Ask(route, method, request, response, deadline);
-    if (status.ok() && !response.error().empty()) return {StatusCode::kCorruption, response.error()};
-    if (status.code() != StatusCode::kEpochNotMatch) return status;
-    if (deadline.PassedAt(client.runtime.clock.Now())) return DeadlinePassed(status);
-    regions.Pause(backoff, deadline);
-  }
+  ORRERY_RETURN_IF_ERROR(regions.AtPlace(
+      {.row_key = RowKey(KeyMode::kRaw, keyspace, key)}, deadline,
+      [&](const RegionCaller::Route& route) { return regions.Ask(route, method, request, response, deadline); }));
+  return response.error().empty() ? Status::Ok() : Status(StatusCode::kCorruption, response.error());
 }
 
 }  // namespace

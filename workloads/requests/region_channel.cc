@@ -6,6 +6,7 @@
 #include "client/transaction.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "workloads/requests/message_fields.h"
@@ -73,23 +74,23 @@ RegionChannel::Delivery RegionChannel::Send(const ModelledMethod& method, Messag
   if (area_.v2) context.set_keyspace_id(area_.keyspace.id);
   const bool may_follow = !method.writes && (context.replica_read() || context.stale_read());
   Delivery delivery{.answer = DeadlinePassed(Status::Ok())};
-  for (Backoff backoff = sender_.NewBackoff(); !deadline_.PassedAt(client_.runtime.clock.Now());) {
+  const Status ended = Retry(client_.runtime, sender_.NewBackoff(), deadline_, [&]() -> NextTry {
     const Result<RequestSender::Route> route = sender_.Locate({.row_key = first_row}, deadline_);
-    if (!route.ok()) break;
+    ORRERY_RETURN_IF_ERROR(route.status());
     const Region& region = (*route)->region;
     routes_.known.erase(region.id);  // Until it has answered.
     if (!region.end.empty() && region.end < end_row) {
       sender_.regions().known().Forget(**route);
       delivery.answer = Status(StatusCode::kCancelled, "a region border divides the keys");
-      return delivery;
+      return Status::Ok();
     }
     std::optional<StoreAnswer> early = may_follow ? AskAnyReplica(method, request, region) : std::nullopt;
     delivery.answer = early ? Result<StoreAnswer>(*std::move(early)) : AskLeader(method, request, *route, delivery);
     if (delivery.answer.ok()) Remember(**route);
-    if (delivery.answer.code() != StatusCode::kEpochNotMatch) return delivery;
-    sender_.Pause(backoff, deadline_);
-  }
-  delivery.answer = DeadlinePassed(Status::Ok());
+    return delivery.answer.code() == StatusCode::kEpochNotMatch ? NextTry::Later(delivery.answer.status())
+                                                                : Status::Ok();
+  });
+  if (!ended.ok()) delivery.answer = DeadlinePassed(Status::Ok());
   return delivery;
 }
 

@@ -25,13 +25,12 @@ Result<Timestamp> ProtocolClient::Now() {
   return client_.transactions->Now(deadline_);
 }
 
-Status ProtocolClient::AwaitLocks(const Result<bool>& cleared, Backoff& backoff) {
+NextTry ProtocolClient::AwaitLocks(const Result<bool>& cleared) {
   ORRERY_RETURN_IF_ERROR(cleared.status());
-  const Instant now = client_.runtime.clock.Now();
-  if (!*cleared) client_.idle_until = std::max(client_.idle_until, now);
-  if (deadline_.PassedAt(now)) return Status(StatusCode::kTimeout, "a key stayed locked");
-  if (!*cleared) regions_.Pause(backoff, deadline_);
-  return Status::Ok();
+  const Status locked(StatusCode::kTimeout, "a key stayed locked");
+  if (*cleared) return NextTry::Now(locked);
+  client_.idle_until = std::max(client_.idle_until, client_.runtime.clock.Now());
+  return NextTry::Later(locked);
 }
 
 }  // namespace orrery

@@ -89,7 +89,7 @@ class ProtocolClient {
   Status AskToWrite(const Route& route, StoreMethod method, std::span<const Bytes> keys, Request& request,
                     Response& response);
   /// After locks were in the way. `cleared`: none of their transactions is alive.
-  Status AwaitLocks(const Result<bool>& cleared, Backoff& backoff);
+  NextTry AwaitLocks(const Result<bool>& cleared);
 
   WorkloadClient& client_;
   RegionCaller& regions_;

@@ -109,15 +109,17 @@ Status ProtocolClient::ReadPiece(Reading& reading, const Route& route, std::span
 Result<ProtocolClient::Rows> ProtocolClient::Read(const std::vector<Bytes>& keys, Timestamp at,
                                                   const ProtocolRead& how) {
   ORRERY_ASSERT(std::is_sorted(keys.begin(), keys.end()));
-  Backoff backoff = regions_.NewBackoff();
   KnownLocks known;
-  while (true) {
+  Rows rows;
+  ORRERY_RETURN_IF_ERROR(regions_.Retry(deadline_, [&]() -> NextTry {
     Reading reading{.keys = keys, .at = at, .how = how, .known = known};
     const auto ask = [&](const Route& route, std::span<const Bytes> piece) { return ReadPiece(reading, route, piece); };
     ORRERY_RETURN_IF_ERROR(regions_.ForEachRegion(keys, ask, deadline_, keyspace_));
-    if (reading.locks.empty()) return std::move(reading.rows);
-    ORRERY_RETURN_IF_ERROR(AwaitLocks(resolver_.ClearForRead(reading.locks, at, known, deadline_), backoff));
-  }
+    if (!reading.locks.empty()) return AwaitLocks(resolver_.ClearForRead(reading.locks, at, known, deadline_));
+    rows = std::move(reading.rows);
+    return Status::Ok();
+  }));
+  return rows;
 }
 
 }  // namespace orrery

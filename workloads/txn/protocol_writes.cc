@@ -105,21 +105,20 @@ Status ProtocolClient::AskToWrite(const Route& route, StoreMethod method, std::s
 }
 
 Status ProtocolClient::PrewritePiece(Prewriting& prewriting, const Route& route, std::span<const Bytes> keys) {
-  Backoff backoff = regions_.NewBackoff();
-  while (prewriting.refusal.ok()) {
+  return regions_.Retry(deadline_, [&]() -> NextTry {
+    ORRERY_RETURN_IF_ERROR(prewriting.refusal);
     kvrpcpb::PrewriteRequest request = prewriting.RequestFor(keys);
     kvrpcpb::PrewriteResponse response;
     ORRERY_RETURN_IF_ERROR(AskToWrite(route, StoreMethod::kKvPrewrite, keys, request, response));
     if (response.errors().empty()) return prewriting.Take(response);
     if (!response.errors(0).has_locked()) {
       if (prewriting.refusal.ok()) prewriting.refusal = Refuse(response.errors(0), prewriting.txn);
-      break;
+      return prewriting.refusal;
     }
     std::vector<kvrpcpb::LockInfo> locks;
     for (const kvrpcpb::KeyError& error : response.errors()) locks.push_back(error.locked());
-    ORRERY_RETURN_IF_ERROR(AwaitLocks(resolver_.ClearForWrite(locks, deadline_), backoff));
-  }
-  return prewriting.refusal;
+    return AwaitLocks(resolver_.ClearForWrite(locks, deadline_));
+  });
 }
 
 Status ProtocolClient::Prewrite(ProtocolTransaction& txn) {

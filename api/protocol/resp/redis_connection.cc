@@ -9,6 +9,7 @@
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/fiber.h"
 #include "runtime/fiber/long_work.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/timer.h"
 #include "runtime/log.h"
@@ -69,9 +70,7 @@ void RedisConnection::AdmitInput(size_t bytes) {
   if (bytes > kSmallInputBytes && admitted_bytes_ == 0) {
     const MutexLock lock(load_.large_input);
     const Deadline deadline = Deadline::After(runtime_.clock.Now(), kAdmissionWaitMax);
-    while (load_.admitted_bytes > limit && !ending_ && !deadline.PassedAt(runtime_.clock.Now())) {
-      runtime_.scheduler.SleepFor(kReplyRoomPoll);
-    }
+    PollUntil(runtime_, kReplyRoomPoll, deadline, [&] { return load_.admitted_bytes <= limit || ending_; });
   }
   // The payload of one RESTORE must not make all others queue.
   const size_t counted = std::max(std::min(bytes, options_.limits.command_bytes_max), kAdmittedBytesMin);

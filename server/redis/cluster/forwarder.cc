@@ -3,12 +3,12 @@
 #include <utility>
 
 #include "api/methods.h"
+#include "client/caller.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/stage_times.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -47,8 +47,7 @@ Result<Bytes> RedisForwarder::Run(StoreId store, ByteView work, FunctionRef<bool
   Instant heard_at = runtime_.clock.Now();
   for (int failures = 0;;) {
     const Deadline deadline = Deadline::After(runtime_.clock.Now(), kForwardAttemptTimeout.Get());
-    const RpcReply answer =
-        rpc_.CallForReply(Endpoint{NodeIdOf(store)}, RedisMethod::kForward, request.Encode(), deadline);
+    const RpcReply answer = Caller(runtime_, rpc_).CallOnce(store, {RedisMethod::kForward, request.Encode()}, deadline);
     Result<RedisForwardReply> reply = answer.ok() ? RedisForwardReply::Decode(answer.payload) : answer.status;
     const Instant now = runtime_.clock.Now();
     // The work was turned away. Running it here instead would overtake the messages of those at the leader.

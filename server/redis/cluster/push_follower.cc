@@ -1,6 +1,7 @@
 #include "server/redis/cluster/push_follower.h"
 
 #include "api/methods.h"
+#include "client/caller.h"
 #include "runtime/address_book.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -8,7 +9,6 @@
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/network.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/redis/data/waits.h"
 
@@ -37,8 +37,10 @@ void RedisPushFollower::Start() {
 void RedisPushFollower::Follow(NodeId store, RedisPushes& seen) {
   bool reachable = false;
   while (!waits_.empty() && runtime_.addresses.all().contains(store)) {
-    const Result<Bytes> reply = rpc_.Call(Endpoint{store}, RedisMethod::kPushes, seen.Encode(),
-                                          Deadline::After(runtime_.clock.Now(), kFollowTimeout));
+    const Result<Bytes> reply = Caller(runtime_, rpc_)
+                                    .CallOnce(store, {RedisMethod::kPushes, seen.Encode()},
+                                              Deadline::After(runtime_.clock.Now(), kFollowTimeout))
+                                    .ToResult();
     if (reply.code() == StatusCode::kVersionMismatch) {
       WakeAll();
       continue;

@@ -9,6 +9,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/long_work.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 
@@ -25,10 +26,11 @@ bool IsInAllReleases(const RedisRelayMessage& message) {
   return message.message->topic != RedisTopic::kShardChannel;
 }
 
-RpcCall CallStore(RpcClient& rpc, NodeId store, const RedisRelayMessage& message, Deadline deadline) {
+PendingCall CallStore(Runtime& runtime, RpcClient& rpc, NodeId store, const RedisRelayMessage& message,
+                      Deadline deadline) {
   const Bytes request = message.Encode();
   CountWork(WorkOfBytes(request.size()));
-  return rpc.CallAsync(Endpoint{store}, RedisMethod::kTell, request, deadline);
+  return Caller(runtime, rpc).Start(store, {RedisMethod::kTell, request}, deadline);
 }
 
 }  // namespace
@@ -37,7 +39,7 @@ Future<uint64_t> RedisRelayLink::Send(RedisRelayMessage message, Deadline first,
   if (unconfirmed_.empty() && runtime_.clock.Now() - refused_at_ > kRefusalLifetime.Get()) {
     format_ = RedisRelayFormat::kChained;
   }
-  RpcCall call = CallFirst(message, first);
+  PendingCall call = CallFirst(message, first);
   unconfirmed_.push_back({.message = std::move(message), .call = std::move(call), .end = end, .retry = retry});
   if (!confirmer_.running()) confirmer_ = runtime_.domain.Spawn("redis: confirm", [this] { ConfirmAll(); });
   return unconfirmed_.back().receivers.GetFuture();
@@ -47,7 +49,7 @@ void RedisRelayLink::SendOnce(RedisRelayMessage message, Deadline deadline) {
   if (watched_call_.valid() && watched_call_.ready()) {
     FallBack(watched_format_, std::exchange(watched_call_, {}).Get().status);
   }
-  RpcCall call = CallFirst(message, deadline);
+  PendingCall call = CallFirst(message, deadline);
   if (watched_call_.valid() || !IsInAllReleases(message)) return;
   watched_call_ = std::move(call);
   watched_format_ = message.format;
@@ -60,17 +62,17 @@ bool RedisRelayLink::FallBack(RedisRelayFormat sent, const Status& reply) {
   return true;
 }
 
-RpcCall RedisRelayLink::CallFirst(RedisRelayMessage& message, Deadline deadline) {
+PendingCall RedisRelayLink::CallFirst(RedisRelayMessage& message, Deadline deadline) {
   message.after = unconfirmed_.empty() ? 0 : unconfirmed_.back().message.sequence;
   message.format = format_;
-  return CallStore(rpc_, store_, message, deadline);
+  return CallStore(runtime_, rpc_, store_, message, deadline);
 }
 
 void RedisRelayLink::CallAgain(Unconfirmed& unconfirmed, uint64_t after) {
   ORRERY_PROBE(runtime_.probes, "redis.message_repeated");
   unconfirmed.message.after = after;
   unconfirmed.message.format = format_;
-  unconfirmed.call = CallStore(rpc_, store_, unconfirmed.message, unconfirmed.end);
+  unconfirmed.call = CallStore(runtime_, rpc_, store_, unconfirmed.message, unconfirmed.end);
 }
 
 /// Those before `index` are confirmed.
@@ -86,25 +88,27 @@ void RedisRelayLink::RepeatFrom(size_t index) {
 
 Result<uint64_t> RedisRelayLink::ConfirmOldest() {
   Unconfirmed& oldest = unconfirmed_.front();
-  for (Duration pause = kRepeatPauseMin;;) {
-    const RpcReply reply = oldest.call.Get();
+  uint64_t receivers = 0;
+  bool was_repeated = false;
+  ORRERY_RETURN_IF_ERROR(orrery::Retry(runtime_, {kRepeatPauseMin, kRepeatPauseMax}, oldest.end, [&]() -> NextTry {
+    if (was_repeated) CallAgain(oldest, 0);
+    RpcReply reply = oldest.call.Get();
+    while (!reply.ok() && IsInAllReleases(oldest.message) && FallBack(oldest.message.format, reply.status)) {
+      RepeatFrom(0);
+      reply = oldest.call.Get();
+    }
     if (reply.ok()) {
       // The store has refused the later ones while this one was missing.
-      if (pause > kRepeatPauseMin && oldest.message.format == RedisRelayFormat::kChained) RepeatFrom(1);
-      return Decoder(reply.payload).Varint();
-    }
-    if (IsInAllReleases(oldest.message) && FallBack(oldest.message.format, reply.status)) {
-      RepeatFrom(0);
-      continue;
+      if (was_repeated && oldest.message.format == RedisRelayFormat::kChained) RepeatFrom(1);
+      receivers = Decoder(reply.payload).Varint();
+      return Status::Ok();
     }
     const StatusCode code = reply.status.code();
     const bool may_succeed = code != StatusCode::kCorruption && code != StatusCode::kTooLarge;
-    const bool repeats = code == StatusCode::kBusy || (oldest.retry == Retry::kAlways && may_succeed);
-    if (!repeats || oldest.end.PassedAt(runtime_.clock.Now() + pause)) return reply.status;
-    runtime_.scheduler.SleepFor(pause);
-    pause = std::min(2 * pause, kRepeatPauseMax);
-    CallAgain(oldest, 0);
-  }
+    was_repeated = code == StatusCode::kBusy || (oldest.retry == Retry::kAlways && may_succeed);
+    return was_repeated ? NextTry::Later(reply.status) : reply.status;
+  }));
+  return receivers;
 }
 
 void RedisRelayLink::ConfirmAll() {

@@ -3,10 +3,10 @@
 #include <cstdint>
 #include <deque>
 
+#include "client/caller.h"
 #include "runtime/base/ids.h"
 #include "runtime/fiber/future.h"
 #include "runtime/fiber/task.h"
-#include "runtime/rpc/rpc_client.h"
 #include "server/redis/cluster/relay_message.h"
 
 namespace orrery {
@@ -34,7 +34,7 @@ class RedisRelayLink {
  private:
   struct Unconfirmed {
     RedisRelayMessage message;  ///< As it was sent last.
-    RpcCall call;
+    PendingCall call;
     Deadline end;
     Retry retry;
     Promise<uint64_t> receivers = {};
@@ -43,7 +43,7 @@ class RedisRelayLink {
   // None of these suspends.
   /// Chooses the format before `sent` if the reply refuses that. False: it does not, or there is none.
   bool FallBack(RedisRelayFormat sent, const Status& reply);
-  RpcCall CallFirst(RedisRelayMessage& message, Deadline deadline);
+  PendingCall CallFirst(RedisRelayMessage& message, Deadline deadline);
   void CallAgain(Unconfirmed& unconfirmed, uint64_t after);
   /// These suspend.
   void RepeatFrom(size_t index);
@@ -57,7 +57,7 @@ class RedisRelayLink {
   RedisRelayFormat format_ = RedisRelayFormat::kChained;  ///< The newest that the store has not refused lately.
   Instant refused_at_ = {};
   /// One call of SendOnce at a time is watched for a refusal of its format.
-  RpcCall watched_call_;
+  PendingCall watched_call_;
   RedisRelayFormat watched_format_ = format_;
   Task confirmer_;
 };

@@ -8,12 +8,12 @@
 
 #include "api/methods.h"
 #include "api/protocol/stall_watch.h"
+#include "client/caller.h"
 #include "runtime/address_book.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/network.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "runtime/wall_ms.h"
 #include "server/redis/cluster/queries.h"
@@ -127,13 +127,15 @@ void RedisRoster::Probe(NodeId store) {
   for (uint64_t probes = 0;; ++probes) {
     const Instant began = runtime_.clock.Now();
     const RpcReply reply =
-        rpc_.CallForReply(Endpoint{store}, RedisMethod::kTell, EncodeStatus(), Deadline::After(began, kProbeTimeout));
+        Caller(runtime_, rpc_)
+            .CallOnce(store, {RedisMethod::kTell, EncodeStatus()}, Deadline::After(began, kProbeTimeout));
     RecordOutcome(store, reply.status, Deadline::After(began, kQueryTimeout));
     RecordProbe(store, reply);
     // It may have restarted, or missed a name.
     if (reply.ok() && probes % kProbesPerReminder == 0 && !shared_.service_names.empty()) {
-      rpc_.CallAsync(Endpoint{store}, RedisMethod::kTell, EncodeRedisServiceNames(shared_),
-                     Deadline::After(runtime_.clock.Now(), kQueryTimeout));
+      Caller(runtime_, rpc_)
+          .Start(store, {RedisMethod::kTell, EncodeRedisServiceNames(shared_)},
+                 Deadline::After(runtime_.clock.Now(), kQueryTimeout));
     }
     runtime_.scheduler.SleepFor(std::max(kProbePause, kProbePausePerStore * static_cast<int64_t>(peers_.size())));
   }
@@ -204,10 +206,10 @@ void RedisRoster::AnnouncePrimary() {
 
 std::vector<RedisStore> RedisRoster::Survey() {
   const Deadline deadline = Deadline::After(runtime_.clock.Now(), kSurveyTimeout);
-  std::vector<std::pair<NodeId, RpcCall>> calls;
+  std::vector<std::pair<NodeId, PendingCall>> calls;
   for (const auto& [node, peer] : peers_) {
     if (peer.silent) continue;
-    calls.emplace_back(node, rpc_.CallAsync(Endpoint{node}, RedisMethod::kTell, EncodeStatus(), deadline));
+    calls.emplace_back(node, Caller(runtime_, rpc_).Start(node, {RedisMethod::kTell, EncodeStatus()}, deadline));
   }
   for (auto& [node, call] : calls) {
     const RpcReply reply = call.Get();
@@ -218,9 +220,10 @@ std::vector<RedisStore> RedisRoster::Survey() {
 
 RedisRoster::Replies RedisRoster::AskAll(ByteView query) {
   const Deadline deadline = Deadline::After(runtime_.clock.Now(), kQueryTimeout);
-  std::vector<std::pair<NodeId, RpcCall>> calls;
+  std::vector<std::pair<NodeId, PendingCall>> calls;
   for (const auto& [node, peer] : peers_) {
-    if (!peer.silent) calls.emplace_back(node, rpc_.CallAsync(Endpoint{node}, RedisMethod::kTell, query, deadline));
+    if (!peer.silent)
+      calls.emplace_back(node, Caller(runtime_, rpc_).Start(node, {RedisMethod::kTell, query}, deadline));
   }
   Replies replies;
   for (auto& [node, call] : calls) {
@@ -233,7 +236,7 @@ RedisRoster::Replies RedisRoster::AskAll(ByteView query) {
 
 Result<Bytes> RedisRoster::Ask(NodeId store, ByteView query) {
   const Deadline deadline = Deadline::After(runtime_.clock.Now(), kQueryTimeout);
-  Result<Bytes> reply = rpc_.Call(Endpoint{store}, RedisMethod::kTell, query, deadline);
+  Result<Bytes> reply = Caller(runtime_, rpc_).CallOnce(store, {RedisMethod::kTell, query}, deadline).ToResult();
   RecordOutcome(store, reply.status(), deadline);
   return reply;
 }

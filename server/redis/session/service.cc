@@ -5,10 +5,10 @@
 #include <set>
 
 #include "api/protocol/resp/redis_door.h"
-#include "client/backoff.h"
 #include "runtime/base/metrics.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/stage_times.h"
 #include "runtime/log.h"
@@ -209,10 +209,19 @@ Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Sta
   std::vector<Bytes> more_turns;  // The same, if they are more than `turns`.
   std::optional<RedisTurns::Turn> turn(std::in_place, shared_.turns, turns);
   if (!turn->Take(deadline)) return TurnsTakeTooLong();
-  Backoff backoff(kBackoffMin, kBackoffMax, random_.Split("backoff").Split(++operations_));
+  const Backoff pauses(kBackoffMin, kBackoffMax, random_.Split("backoff").Split(++operations_));
   int conflicts = 0;
   size_t keys_read = 0;
-  while (true) {
+  bool needs_more_turns = false;
+  const Status result = Retry(parts_.runtime, pauses, deadline, [&]() -> NextTry {
+    if (needs_more_turns) {
+      ORRERY_PROBE(parts_.runtime.probes, "redis.more_turns");
+      turn->Release();  // Nobody who holds one waits for another.
+      ClearInSlices(more_turns);
+      for (const Bytes& place : wanted) PushInSlices(more_turns, place);
+      turn.emplace(shared_.turns, more_turns);
+      if (!turn->Take(deadline)) return TurnsTakeTooLong();
+    }
     RedisTransaction transaction(*parts_.storage, deadline, shared_.memory);
     const std::vector<Bytes>& places = more_turns.empty() ? turns : more_turns;
     // Legal: any key may be taken for contended.
@@ -229,8 +238,6 @@ Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Sta
     if (!again || deadline.PassedAt(parts_.runtime.clock.Now()) || !may_retry(status)) {
       turn->Release();
       transaction.Release();
-      ClearInSlices(wanted);
-      ClearInSlices(more_turns);
       return status;
     }
     ORRERY_PROBE(parts_.runtime.probes, "redis.conflict");
@@ -243,15 +250,13 @@ Status RedisService::Atomically(const std::vector<Bytes>& turns, FunctionRef<Sta
     // A key that it only reads conflicts as well.
     if (!transaction.written().empty()) InsertPlaces(transaction.read(), wanted);
     transaction.Release();
-    parts_.runtime.scheduler.SleepFor(backoff.Next());
-    if (wanted.size() == known) continue;
-    ORRERY_PROBE(parts_.runtime.probes, "redis.more_turns");
-    turn->Release();  // Nobody who holds one waits for another.
-    ClearInSlices(more_turns);
-    for (const Bytes& place : wanted) PushInSlices(more_turns, place);
-    turn.emplace(shared_.turns, more_turns);
-    if (!turn->Take(deadline)) return TurnsTakeTooLong();
-  }
+    needs_more_turns = wanted.size() != known;
+    return NextTry::Later(status);
+  });
+  turn->Release();
+  ClearInSlices(wanted);
+  ClearInSlices(more_turns);
+  return result;
 }
 
 }  // namespace orrery

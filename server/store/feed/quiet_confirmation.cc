@@ -1,10 +1,10 @@
 #include "server/store/feed/quiet_confirmation.h"
 
+#include "client/caller.h"
 #include "raft/region/store.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/network.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -16,7 +16,7 @@ constexpr TunableDuration kSilentStorePause("timeout.server.feed.silent_store", 
 struct TermsQuestion {
   feedpb::ConfirmTermsRequest request;
   std::vector<size_t> regions;  ///< For each claim, its index among those to confirm.
-  RpcCall call;
+  PendingCall call;
 };
 
 }  // namespace
@@ -46,9 +46,9 @@ std::vector<std::vector<StoreId>> QuietConfirmation::Confirm(const std::vector<R
   std::erase_if(skipped_until_, [now](const auto& store) { return store.second <= now; });
   std::erase_if(questions, [this](const auto& question) { return skipped_until_.contains(question.first); });
   for (auto& [store, question] : questions) {
-    question.call =
-        rpc_.CallAsync(Endpoint{NodeIdOf(store)}, StoreMethod::kConfirmTerms, question.request.SerializeAsString(),
-                       deadline.Earlier(Deadline::After(now, kTermsPatience.Get())));
+    question.call = Caller(runtime_, rpc_)
+                        .Start(store, {StoreMethod::kConfirmTerms, question.request.SerializeAsString()},
+                               deadline.Earlier(Deadline::After(now, kTermsPatience.Get())));
   }
   for (auto& [store, question] : questions) {
     const RpcReply reply = question.call.Get();
