@@ -9,8 +9,8 @@ namespace orrery {
 
 struct Runtime;
 
-/// Stands between every engine that is opened on a RocksHost and the users of that engine, so that tests can check what
-/// is written and read. Production has none.
+/// Wraps every engine that is opened on a RocksHost, so that tests can check what is written and read. Production uses
+/// no wrapper.
 class EngineWrapper {
  public:
   virtual ~EngineWrapper() = default;

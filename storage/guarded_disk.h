@@ -11,21 +11,20 @@ namespace orrery {
 
 struct Runtime;
 
-/// A Disk that keeps the small files at the top of a data directory in memory, so that it can write them anew if they
-/// are damaged or lost while the process runs. Nothing else holds a copy of them, and only the next start reads them.
+/// A Disk that keeps copies of the small top-level files of a data directory in memory, so that it can rewrite them if
+/// they are damaged or lost while the process runs. These files have no other copy, and only the next start reads them.
 ///
-/// It guards the key record of an encrypted directory, and every top-level file that is read or written with
-/// WriteFileDurably through it. Files of other programs are therefore left alone. So are empty files, a key record
-/// whose master key was rotated, and the record of damage, which an operator may delete. Any thread may use it as a
+/// It guards the key record of an encrypted directory, and every top-level file that is read through it or written with
+/// WriteFileDurably. It therefore leaves the files of other programs alone. It also does not restore empty files, a key
+/// record whose master key was rotated, or the damage record, which an operator may delete. Any thread may use it as a
 /// Disk.
 class GuardedDisk final : public Disk {
  public:
-  /// `below` outlives it.
+  /// `below` must outlive this object.
   explicit GuardedDisk(Disk& below);
 
-  /// Writes each file anew that differs from its copy in memory, and logs that. The first call only takes the copies,
-  /// so make it soon after the files were found intact. Returns the first error of such a write, which names the file.
-  /// Suspends.
+  /// Rewrites and logs each file that differs from its copy in memory. The first call only takes the copies, so make it
+  /// soon after the files were found intact. Returns the first write error, which names the file. Suspends.
   Status Repair(Runtime& runtime);
 
   Result<std::unique_ptr<File>> Open(std::string_view path, OpenMode mode) override;
@@ -40,17 +39,18 @@ class GuardedDisk final : public Disk {
   uint64_t UsedBytes() override { return below_.UsedBytes(); }
 
  private:
-  /// The outcome of each write, by file. Blocks.
+  /// Rewrites the files that differ from their copies. Returns the status of each write, by path. Blocks.
   std::map<std::string, Status> RewriteDamaged();
-  /// Nullopt if the file is empty or cannot be read. Blocks.
+  /// Returns the file's content; nullopt if it is empty or cannot be read. Blocks.
   std::optional<Bytes> ReadCopy(std::string_view path);
   Status Rewrite(const std::string& path, ByteView content);
   void Forget(std::string_view path);
 
   Disk& below_;
-  std::mutex mutex_;  ///< For the members below, and for changes of the guarded files.
-  std::map<std::string, std::optional<Bytes>> copies_;  ///< Nullopt: the next repair takes the copy.
-  bool takes_copies_ = false;                           ///< From the first repair on.
+  std::mutex mutex_;  ///< Guards the members below, and changes to the guarded files.
+  /// The content of each guarded file, by path. Nullopt means that the next Repair takes the copy.
+  std::map<std::string, std::optional<Bytes>> copies_;
+  bool takes_copies_ = false;  ///< True once Repair has been called.
 };
 
 }  // namespace orrery

@@ -10,12 +10,13 @@ namespace orrery {
 /// Called on the event loop. Must neither suspend nor call the engine.
 class RowObserver {
  public:
-  /// In the turn in which `batch` becomes visible, and in each earlier one in which it was refused as busy.
+  /// Called in the event-loop iteration in which `batch` becomes visible, and at each earlier attempt that was refused
+  /// as busy.
   virtual void OnWrite(const WriteBatch& batch) = 0;
-  /// An import has replaced the rows of `range`.
+  /// Called when an import has replaced the rows of `range`.
   virtual void OnImport(const KeyRange& range) = 0;
-  /// Asked after OnWrite. Nothing, or a new summary, which is stored atomically with that batch or the next one that is
-  /// accepted. The first call must return one.
+  /// Called after OnWrite. Returns a new summary, or nullopt to keep the stored one. It is stored atomically with that
+  /// batch or the next one that is accepted. The first call must return a summary.
   virtual std::optional<Bytes> TakeSummary() = 0;
 
  protected:

@@ -7,11 +7,11 @@
 
 namespace orrery {
 
-/// EngineSnapshot::NewScan on RocksDB. Walks the stretches between the known gaps, each with an iterator of its own,
-/// and adds the gaps that it finds. Internal.
+/// Implements EngineSnapshot::NewScan on RocksDB. It skips the ranges that KnownGaps knows to be empty, reads each
+/// stretch between them with a new RocksDB iterator, and records the new gaps that it finds. Internal.
 class GapIterator final : public EngineIterator {
  public:
-  /// `snapshot` shows the state of `view`. It and `gaps` outlive the iterator.
+  /// `snapshot` must be the engine state that `view` names. `snapshot` and `gaps` must outlive the iterator.
   GapIterator(RocksCore& core, KnownGaps& gaps, const KeyRange& range, const rocksdb::Snapshot* snapshot,
               KnownGaps::View view);
   ~GapIterator() override;
@@ -31,11 +31,11 @@ class GapIterator final : public EngineIterator {
   void NoteDead(ByteView begin, ByteView end, uint64_t dead_at, uint64_t rows) override;
 
  private:
-  /// Goes to the first or last row of `span`.
+  /// Moves to the first row of `span` if `forward` is set, and otherwise to its last row.
   void Walk(bool forward, KeySpan span);
-  /// After a step: goes on to the next stretch if this one has ended.
+  /// Called after each step. Moves on to the next stretch between gaps if the current one has ended.
   void Stepped();
-  /// What lies behind the present stretch.
+  /// The part of the range beyond the current stretch, in the scan's direction; nullopt if nothing is left.
   std::optional<KeySpan> Rest() const;
   void Learn(const KeySpan& span, uint64_t dead_at);
   void LearnEmptySpans();
@@ -47,13 +47,14 @@ class GapIterator final : public EngineIterator {
   const KeySpan span_;
   const rocksdb::Snapshot* const snapshot_;
   const KnownGaps::View view_;
-  const uint64_t gap_steps_;  ///< A gap is worth knowing if it spares so many steps.
+  const uint64_t gap_steps_;  ///< A new gap is recorded only if it saves at least this many iterator steps.
   uint32_t rows_expected_ = 0;
   bool fills_cache_ = true;
   bool forward_ = true;
   uint64_t jumped_at_ = 0;
   KeySpan stretch_;
-  std::optional<RocksIterator> rows_;  ///< Of the stretch.
+  /// The iterator over `stretch_`; absent before the first seek, or if only gaps remain.
+  std::optional<RocksIterator> rows_;
 };
 
 }  // namespace orrery

@@ -9,39 +9,40 @@
 
 namespace orrery {
 
-/// Ranges of one column family in which a scan finds nothing, so that later scans need not walk the tombstones and dead
-/// versions there (docs/internals/decisions/0015-read-caches.md). A bounded cache: any gap may be forgotten.
+/// A cache of gaps: ranges of one column family in which a scan finds nothing. Later scans skip the tombstones and dead
+/// versions there (docs/internals/decisions/0015-read-caches.md). Its size is bounded, so any gap may be forgotten.
 ///
-/// States of the engine are numbered by a growing *sequence*. A gap holds for all states from some sequence on, because
-/// every later put is cut out of it. Used on the event loop only; nothing here suspends.
+/// Engine states are numbered by an increasing *sequence*. A gap is valid for all states from some sequence on, because
+/// the key of every later put is removed from it. Used on the event loop only; nothing here suspends.
 class KnownGaps {
  public:
-  /// Who asks, or who a gap holds for at least.
+  /// An engine state and a read timestamp. It describes a reader, or the oldest reader for which a gap is valid.
   struct View {
     uint64_t sequence = 0;
-    /// The read timestamp. A gap with 0 has no rows at all; any other may have rows that are dead from then on.
+    /// The read timestamp. A gap with 0 has no rows at all. Other gaps may hold rows that are dead from `at` on.
     uint64_t at = 0;
   };
 
-  /// Keys that differ only in their last `version_bytes` are versions of one key. No gap may begin or end
-  /// between two of them. `bytes_max` bounds the gaps, and again the recent puts.
+  /// Keys that differ only in their last `version_bytes` are versions of one key. No gap may begin or end between two
+  /// of them. The gaps and the record of recent puts may each take `bytes_max` of memory.
   KnownGaps(size_t bytes_max, size_t version_bytes) : bytes_max_(bytes_max), version_bytes_(version_bytes) {}
 
-  /// Every change of the family must be reported, with the first sequence that shows it.
+  /// Every change to the column family must be reported here, with the sequence of the first state that shows it.
   void OnPut(ByteView key, uint64_t sequence);
   void OnDelete(ByteView key, uint64_t sequence);
   void OnReplaced(const KeySpan& span, uint64_t sequence);
 
-  /// While there are learners, puts are remembered, so that Learn can accept what an older state has shown.
+  /// Registers a scan that may call Learn. While any is registered, puts are recorded, so that Learn can accept a gap
+  /// that was found in an older state.
   void AddLearner() { ++learners_; }
   void RemoveLearner();
-  /// Notes that `view` finds nothing in `span`. Does nothing if the puts since that state are not all known.
+  /// Records that `view` finds nothing in `span`. Does nothing unless all puts since that state were recorded.
   void Learn(const KeySpan& span, View view);
   /// Whether a gap overlaps or adjoins `span`.
   bool Touches(const KeySpan& span) const;
 
-  /// The first or last part of `span` that is not in a gap for `view`; nullopt if there is none. `jumped_at` is raised
-  /// to the timestamps of the gaps before that part.
+  /// These return the first or last part of `span` that lies in no gap valid for `view`; nullopt if there is none. They
+  /// raise `jumped_at` to the greatest timestamp of the gaps that were skipped to reach that part.
   std::optional<KeySpan> FirstStretch(KeySpan span, View view, uint64_t& jumped_at);
   std::optional<KeySpan> LastStretch(KeySpan span, View view, uint64_t& jumped_at);
 
@@ -51,7 +52,7 @@ class KnownGaps {
   struct Gap {
     Bytes end;
     View from;
-    uint64_t used = 0;  ///< By `uses_`.
+    uint64_t used = 0;  ///< The value of `uses_` when the gap was last used. The smallest are evicted first.
   };
   using Gaps = std::map<Bytes, Gap, std::less<>>;
 
@@ -66,11 +67,12 @@ class KnownGaps {
 
   const size_t bytes_max_;
   const size_t version_bytes_;
-  Gaps gaps_;  ///< By their beginning. They do not overlap.
+  Gaps gaps_;  ///< The gaps by their first key. They do not overlap.
   size_t bytes_ = 0;
   uint64_t uses_ = 0;
   int learners_ = 0;
-  std::map<Bytes, uint64_t, std::less<>> recent_puts_;  ///< All that came after `recent_from_`, with their sequence.
+  /// The sequence of each key's last put, for all puts after the sequence `recent_from_`.
+  std::map<Bytes, uint64_t, std::less<>> recent_puts_;
   size_t recent_bytes_ = 0;
   uint64_t recent_from_ = 0;
 };

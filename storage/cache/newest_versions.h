@@ -12,32 +12,34 @@
 
 namespace orrery {
 
-/// The newest version of recently read keys of ColumnFamily::kWrite, kept up to date by every write, so that a point
-/// read needs no iterator (docs/internals/decisions/0015-read-caches.md). Sequences are those of KnownGaps. Used on the
-/// event loop only; nothing here suspends.
+/// Caches the newest version of recently read keys of ColumnFamily::kWrite, so that a point read needs no iterator
+/// (docs/internals/decisions/0015-read-caches.md). Every write updates it. A `sequence` is the number of an engine
+/// state, as in KnownGaps. Used on the event loop only; nothing here suspends.
 class NewestVersions {
  public:
   explicit NewestVersions(size_t bytes_max);
 
-  /// Every change of the family must be reported, with the first sequence that shows it. Keys have their version.
+  /// Every change to the column family must be reported here, with the sequence of the first state that shows it. `key`
+  /// includes the version suffix.
   void OnPut(ByteView key, ByteView value, uint64_t sequence);
   void OnDelete(ByteView key, uint64_t sequence);
-  /// A put into ColumnFamily::kLock.
+  /// Reports a put into ColumnFamily::kLock, after which the key is no longer known to be unlocked.
   void OnLocked(ByteView row_key, uint64_t sequence);
-  /// Any key may have changed.
+  /// Reports that any key may have changed, which invalidates all entries.
   void OnReplaced(uint64_t sequence);
 
-  /// What the state `sequence` holds, which may be no version; null if that is not known. Valid until the next call.
+  /// Returns the key's newest version in the state `sequence`, or a pointer to nullopt if it has none. Returns null on
+  /// a cache miss. The pointer is valid until the next call.
   const std::optional<EngineVersion>* Find(ByteView row_key, uint64_t sequence);
-  /// As Find, but null if the key may be locked. `is_unlocked` tells that for the state, and is asked only if no
-  /// earlier answer still holds. It must not change the cache.
+  /// Like Find, but also returns null if the key may be locked. `is_unlocked` looks that up in the state `sequence`. It
+  /// is called only if no earlier answer is still valid, and must not change the cache.
   const CachedKey* FindUnlocked(ByteView row_key, uint64_t sequence, FunctionRef<bool()> is_unlocked);
-  /// Notes what a read of that state has found, unless the key may have changed since.
+  /// Caches what a read of the state `sequence` has found, unless the key may have changed since.
   void Remember(ByteView row_key, const std::optional<EngineVersion>& version, uint64_t sequence);
-  /// As EngineSnapshot::CacheLongValue. Values of more than a few KiB are not kept.
+  /// Implements EngineSnapshot::CacheLongValue. Values of more than 2 KiB are not kept.
   void RememberLongValue(ByteView row_key, uint64_t at, ByteView value);
 
-  /// Visits what Find would return for the present state, oldest entry first. `visit` must not change the cache.
+  /// Visits the entries that are valid for the current state, in eviction order. `visit` must not change the cache.
   void ForEach(FunctionRef<void(ByteView row_key, const std::optional<EngineVersion>&)> visit) const;
 
   size_t bytes() const { return bytes_; }
@@ -45,8 +47,10 @@ class NewestVersions {
  private:
   struct Entry {
     CachedKey cached;
-    uint64_t since = 0;           ///< It is void if that is below `valid_from_`.
-    uint64_t unlocked_since = 0;  ///< Likewise.
+    /// The first sequence for which `cached` is valid. The entry is invalid if this is below `valid_from_`.
+    uint64_t since = 0;
+    /// The sequence from which the key is known to have no lock. It is ignored if it is below `valid_from_`.
+    uint64_t unlocked_since = 0;
     bool was_read = false;
   };
   struct KeyHash {
@@ -57,7 +61,7 @@ class NewestVersions {
 
   Entry* Valid(ByteView row_key, uint64_t sequence);
   uint64_t& LastWrite(ByteView row_key);
-  /// Notes the write, and returns the key's entry if it has a valid one.
+  /// Records a write to the versioned `key`. Returns the key's entry, or null if it has no valid one.
   Entry* Written(ByteView key, uint64_t sequence);
   void Evict();
   void Set(Entry& entry, std::optional<EngineVersion> version, uint64_t since);
@@ -66,7 +70,7 @@ class NewestVersions {
   size_t bytes_ = 0;
   Entries entries_;
   std::deque<Entries::value_type*> eviction_order_;
-  std::vector<uint64_t> last_writes_;  ///< By hash of the key.
+  std::vector<uint64_t> last_writes_;  ///< The sequence of the last write, indexed by a hash of the row key.
   uint64_t valid_from_ = 1;
 };
 

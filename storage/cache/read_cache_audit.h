@@ -3,17 +3,18 @@
 #include "storage/rocks/rocks_core.h"
 
 /// Assertions that the read caches agree with RocksDB. They cost far more than the caches save, and read on the event
-/// loop, so they run only where Buggify asks for it. A read that fails proves nothing, and is ignored. `snapshot` null
-/// stands for the present state. Nothing here suspends. Internal.
+/// loop, so they run only when Buggify enables them. A read that fails proves nothing, and is ignored. A null
+/// `snapshot` means the current state. Nothing here suspends. Internal.
 namespace orrery {
 
-/// What `view` would jump over in `span` holds no row but whole keys with no version after their gap's timestamp.
+/// Asserts that the gaps that `view` would skip in `span` hide no live row: a key in a gap lies there with all its
+/// versions, and none of them is newer than the gap's timestamp.
 void AuditGaps(RocksCore& core, ColumnFamily family, const KeySpan& span, const rocksdb::Snapshot* snapshot,
                KnownGaps::View view);
-/// `newest` is the key's newest version, and with `is_unlocked` the key has no lock.
+/// Asserts that `newest` is the key's newest version and, if `is_unlocked` is set, that the key has no lock.
 void AuditNewest(RocksCore& core, const rocksdb::Snapshot* snapshot, ByteView row_key,
                  const std::optional<EngineVersion>& newest, bool is_unlocked);
-/// All that the caches know about `range` holds for the present state, although an import of it is still open.
+/// Asserts that everything cached about `range` is true of the current state, while an import of it is still open.
 void AuditImported(RocksCore& core, const KeyRange& range);
 
 }  // namespace orrery

@@ -8,21 +8,21 @@
 
 namespace orrery {
 
-/// What an engine remembers of its rows to make reads cheap, and the numbering of its states that keeps this correct.
-/// Owned by the engine. Used on the event loop only; nothing here suspends.
+/// An engine's caches of gaps and newest versions, and the sequence that numbers its states to keep them correct. Owned
+/// by the engine. Used on the event loop only; nothing here suspends.
 class ReadCaches {
  public:
-  /// Sized by the engine's block cache, of which they may take about a sixth.
+  /// The caches may take about a sixth of `block_cache_bytes`, the size of the engine's block cache.
   explicit ReadCaches(uint64_t block_cache_bytes);
 
-  /// Call in the turn in which the batch becomes visible. Requires: it has no range deletions.
+  /// Call it in the event-loop iteration in which `batch` becomes visible. Requires: it has no range deletions.
   void OnApplied(const WriteBatch& batch);
-  /// Call once rows have entered the range in another way, before the range is read again.
+  /// Call it after rows have entered `range` without a batch, as by an import, and before the range is read again.
   void OnReplaced(const KeyRange& range);
 
-  /// Of the present state.
+  /// The number of the engine's current state. It grows with every change.
   uint64_t sequence() const { return sequence_; }
-  /// Null for families that do not belong to regions.
+  /// The known gaps of `family`; null if that column family holds no region data.
   KnownGaps* gaps(ColumnFamily family);
   NewestVersions& newest() { return newest_; }
   size_t bytes() const;

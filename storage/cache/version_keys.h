@@ -5,20 +5,20 @@
 
 #include "storage/engine.h"
 
-/// The parts of a key that ends with a version (kVersionBytes), for the read caches. Pure. Internal.
+/// Functions on keys that end with a version suffix of kVersionBytes, for the read caches. Pure. Internal.
 namespace orrery {
 
-/// 0 for a family without versions.
+/// The length of the version suffix of the keys in `family`; 0 if they have none.
 inline size_t VersionBytesOf(ColumnFamily family) {
   return family == ColumnFamily::kWrite ? kVersionBytes : 0;
 }
 
-/// A view into `key`. Requires: it has at least `version_bytes`.
+/// Returns a view of `key` without its version suffix. Requires: `key` is at least `version_bytes` long.
 inline ByteView WithoutVersion(ByteView key, size_t version_bytes = kVersionBytes) {
   return key.substr(0, key.size() - version_bytes);
 }
 
-/// The first key behind all versions of `row_key`.
+/// The smallest key that sorts after all versions of `row_key`.
 inline Bytes BehindVersions(ByteView row_key, size_t version_bytes = kVersionBytes) {
   return Bytes(row_key).append(version_bytes, '\xff') + '\0';
 }

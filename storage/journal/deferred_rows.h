@@ -17,31 +17,31 @@ namespace orrery::journal {
 /// of the rows with the ids of its recent writes.
 struct DeferredRow {
   RegionId region;
-  std::optional<uint64_t> ordinal;  ///< Absent: the applied index.
+  std::optional<uint64_t> ordinal;  ///< The number of a row with write ids; absent for the row with the applied index.
 
-  /// nullopt for any other row.
+  /// Parses a key. Returns nullopt if it does not name a row that may be deferred.
   static std::optional<DeferredRow> Of(ColumnFamily family, ByteView key);
 
   ColumnFamily family() const { return ordinal ? ColumnFamily::kMeta : ColumnFamily::kRaft; }
   Bytes Key() const;
 };
 
-/// The latest values of such rows, where RocksDB has older ones or none. In the journal they are ordinary rows, which a
-/// recovery replays like any other.
+/// Holds in memory the latest values of deferred rows, which are not yet written to RocksDB. In the journal they are
+/// ordinary rows, which a recovery replays like any other.
 class DeferredRows {
  public:
-  /// About the memory that they take.
+  /// The approximate memory that the rows take.
   uint64_t bytes() const { return bytes_; }
-  /// Null if it is not deferred. Dies with the next change.
+  /// Returns the row's value, or null if it is not held here. The pointer is valid until the next change.
   const Bytes* Find(const DeferredRow& row) const;
-  /// Ascending.
+  /// The regions that have deferred rows, in ascending order.
   std::vector<RegionId> Regions() const;
   /// Puts the rows of `region`, or those in `range`, into `out`.
   void CopyTo(RegionId region, WriteBatch& out) const;
   void CopyTo(const KeyRange& range, WriteBatch& out) const;
 
   void Put(const DeferredRow& row, ByteView value);
-  /// Does nothing if it is not deferred.
+  /// Does nothing if the row is not held here.
   void Erase(const DeferredRow& row);
   /// Erases the rows that CopyTo has put into `copied`.
   void Erase(const WriteBatch& copied);
@@ -49,7 +49,7 @@ class DeferredRows {
  private:
   using Values = std::map<std::optional<uint64_t>, Bytes>;
 
-  IndexedMap<RegionId, Values> regions_;  ///< None is empty.
+  IndexedMap<RegionId, Values> regions_;  ///< The values by region and DeferredRow::ordinal. No inner map is empty.
   uint64_t bytes_ = 0;
 };
 

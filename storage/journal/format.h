@@ -11,18 +11,18 @@
 #include "runtime/disk.h"
 #include "storage/wal/synced_sizes.h"
 
-/// The journal: one log for all regions of a store, which also takes the place of RocksDB's write-ahead log. This file
-/// has its stored forms; see docs/internals/formats.md and docs/internals/decisions/0021-journal.md. Nothing in the
+/// The journal is one log for all regions of a store, which also replaces RocksDB's write-ahead log. This file has its
+/// on-disk formats; see docs/internals/formats.md and docs/internals/decisions/0021-journal.md. Nothing in the
 /// namespace suspends.
 namespace orrery::journal {
 
-/// Groups start at multiples of this.
+/// Every group of records starts at a file offset that is a multiple of this.
 inline constexpr uint64_t kSectorBytes = 512;
 inline constexpr size_t kGroupHeaderBytes = 24;
 inline constexpr char kCheckpointName[] = "JOURNAL";
 inline constexpr std::string_view kSegmentSuffix = ".jnl";
 
-/// A byte of the journal. A segment's generation is its file name, and is never used twice.
+/// The address of a byte in the journal. The generation is the number that names a segment file, and is never reused.
 struct Position {
   uint64_t generation = 0;
   uint64_t offset = 0;
@@ -31,6 +31,7 @@ struct Position {
   friend auto operator<=>(const Position&, const Position&) = default;
 };
 
+/// A range of bytes within one segment file of the journal.
 struct Extent {
   Position at;
   uint64_t bytes = 0;
@@ -38,60 +39,68 @@ struct Extent {
   friend bool operator==(const Extent&, const Extent&) = default;
 };
 
-/// A group is what one write makes durable. It is written only after the group before it was synced.
+/// The header of a group: the records that one write makes durable. A group is written only after the previous one was
+/// synced.
 struct GroupHeader {
-  uint64_t sequence = 0;  ///< Consecutive, except that a segment may begin with a copy of the group before it.
+  /// The number of the group. Numbers are consecutive, but a segment may begin with a copy of the previous group.
+  uint64_t sequence = 0;
   uint32_t payload_bytes = 0;
-  uint32_t padded_bytes = 0;  ///< From this header to the next.
+  uint32_t padded_bytes = 0;  ///< The distance from the start of this header to the start of the next.
   uint32_t payload_checksum = 0;
 };
 
-/// The checksum covers `salt` and `at`, so that neither an older use of the file nor a user's value passes for one.
+/// The checksum covers `salt` and `at`, so that neither old content of a reused file nor a user's value can be mistaken
+/// for a header.
 Bytes EncodeGroupHeader(const GroupHeader& header, uint64_t salt, Position at);
-/// Of the bytes at `at`; nullopt if no header was written there.
+/// Decodes `bytes`, which were read at `at`. Returns nullopt if no header was written there.
 std::optional<GroupHeader> DecodeGroupHeader(ByteView bytes, uint64_t salt, Position at);
 
-/// A group's payload is a series of records: kind (1), and a length-prefixed body. The numbers are stored.
+/// A group's payload is a series of records, each a one-byte kind and a length-prefixed body. These values are stored.
 enum class RecordKind : uint8_t {
-  kBatch = 1,  ///< WriteBatch::Encoded.
-  /// The same without log rows, and with large values left in the entries that they came from: its CRC-32C (4), then
-  /// pieces of length-prefixed bytes and an extent (generation, offset and bytes as varints).
+  kBatch = 1,  ///< The body is WriteBatch::Encoded.
+  /// A batch without log rows, whose large values are replaced by references to the Raft entries that they came from.
+  /// The body is the whole batch's CRC-32C (4 bytes), then pairs of length-prefixed bytes and an extent (generation,
+  /// offset and size as varints).
   kPatchedBatch = 2,
-  kIngested = 3,  ///< A table has entered the engine: family (1), and its first and last key, length-prefixed.
+  /// A table file was ingested. The body is its column family (1 byte), then its first and last key, length-prefixed.
+  kIngested = 3,
 };
 
-/// Says where recovery begins. That the file exists means that the engine has a journal.
+/// The content of the file kCheckpointName, which says where recovery begins. The existence of that file means that the
+/// engine has a journal.
 struct Checkpoint {
   uint64_t salt = 0;
-  uint64_t start_generation = 1;  ///< Earlier segments are free: their live log rows are in tables.
-  uint64_t start_sequence = 1;    ///< Of the first group from there on.
-  uint64_t flushed_sequence = 1;  ///< Of earlier groups, everything but the log rows is in tables.
-  SyncedSizes::File manifest;     ///< The manifest that names these tables.
+  /// The first segment that recovery reads. Earlier segments are free, because their live log rows are in tables.
+  uint64_t start_generation = 1;
+  uint64_t start_sequence = 1;  ///< The number of the first group that recovery reads.
+  /// All changes of the groups before this number are in tables, except their log rows.
+  uint64_t flushed_sequence = 1;
+  SyncedSizes::File manifest;  ///< The number and synced size of the manifest that lists those tables.
 
   friend bool operator==(const Checkpoint&, const Checkpoint&) = default;
 };
 
 Bytes EncodeCheckpoint(const Checkpoint& checkpoint);
-/// kCorruption; kVersionMismatch.
+/// Fails with kCorruption if the bytes are damaged, and with kVersionMismatch if they have a later format.
 Result<Checkpoint> DecodeCheckpoint(ByteView bytes);
 
-/// Of the number at kFormatKey. kVersionMismatch if it is a later one; kCorruption if it needs a journal and there is
-/// none.
+/// Checks `format`, the number stored at kFormatKey. kVersionMismatch if this program does not know it; kCorruption if
+/// it requires a journal and there is none.
 Status CheckStorageFormat(std::string_view folder, uint64_t format, bool has_journal);
 
 std::string CheckpointPath(std::string_view folder);
 std::string SegmentPath(std::string_view folder, uint64_t generation);
-/// nullopt if `name` is not that of a segment.
+/// Returns the generation in a segment's file name; nullopt if `name` is not that of a segment.
 std::optional<uint64_t> GenerationOf(std::string_view name);
 
-/// Reads from segments, and keeps the last one open. It reads ahead of extents that follow each other closely. `disk`
-/// outlives it.
+/// Reads extents from segment files, and keeps the last file open. It reads ahead when extents follow each other
+/// closely. `disk` must outlive it.
 class SegmentFiles {
  public:
   SegmentFiles(Disk& disk, std::string folder) : disk_(disk), folder_(std::move(folder)) {}
 
-  /// Appends to `out`. The file may still change from the offset `settled` on, which is not within `extent`.
-  /// kCorruption if the file is missing or too short; the errors of Disk. Blocks.
+  /// Appends the bytes of `extent` to `out`. The file may still change from the offset `settled` on, so `extent` must
+  /// end by then. kCorruption if the file is missing or too short; the errors of Disk. Blocks.
   Status Read(const Extent& extent, Bytes& out, uint64_t settled = UINT64_MAX);
 
  private:
@@ -99,7 +108,7 @@ class SegmentFiles {
   std::string folder_;
   std::unique_ptr<File> file_;
   uint64_t generation_ = 0;
-  uint64_t last_end_ = 0;  ///< Of the last extent in that file; 0 if there was none.
+  uint64_t last_end_ = 0;  ///< The end offset of the last extent read from `file_`; 0 if there was none.
   uint64_t ahead_at_ = 0;
   Bytes ahead_;
 };

@@ -11,18 +11,18 @@
 
 namespace orrery::journal {
 
-/// Names a log row: a Raft entry, or with index 0 a hard state. The order is that of their keys.
+/// Names a log row: a Raft entry, or a region's hard state if `index` is 0. LogRows sort like their keys.
 struct LogRow {
   RegionId region;
   LogIndex index;
 
-  /// nullopt for any other row.
+  /// Parses a key. Returns nullopt if it does not name a log row.
   static std::optional<LogRow> Of(ColumnFamily family, ByteView key);
-  /// No log row before the result has a key at or behind `key`.
+  /// Returns a row from which to search for `key`: all log rows before the result have keys less than `key`.
   static LogRow AtOrBefore(ByteView key);
 
   bool is_entry() const { return index != LogIndex(); }
-  /// No log row lies between this one and the result.
+  /// The immediate successor of this row in key order.
   LogRow Next() const { return {region, index.Next()}; }
   Bytes Key() const;
   /// kCorruption unless `value` has the checksum of this row.
@@ -31,8 +31,8 @@ struct LogRow {
   friend auto operator<=>(const LogRow&, const LogRow&) = default;
 };
 
-/// Where the values of the live log rows lie that only the journal holds. Appending to a log, and deleting at either of
-/// its ends, take constant time.
+/// An index of the live log rows that only the journal holds, with the location of each value. Appending to a Raft log,
+/// and deleting at either of its ends, take constant time.
 class HeldRows {
  public:
   struct Row {
@@ -42,30 +42,30 @@ class HeldRows {
 
   size_t size() const { return size_; }
   std::optional<Extent> Find(const LogRow& row) const;
-  /// The first row that is `row` or behind it.
+  /// Returns the first held row at or after `row`; nullopt if there is none.
   std::optional<Row> From(const LogRow& row) const;
 
   void Put(const LogRow& row, const Extent& extent);
-  /// Does nothing if it is not held.
+  /// Does nothing if the row is not in the index.
   void Erase(const LogRow& row);
-  /// Applies the changes of log rows in `batch`, whose encoding lies at `at`.
+  /// Applies the puts and deletes of log rows in `batch`, whose encoding lies at `at` in the journal.
   void Track(const WriteBatch& batch, Position at);
 
  private:
   struct Slot {
     LogIndex index;
-    std::optional<Extent> extent;  ///< Absent: it was erased between two others.
+    std::optional<Extent> extent;  ///< Absent if the entry was erased from the middle of the log.
   };
   struct Log {
     std::optional<Extent> hard_state;
-    boost::container::deque<Slot> entries;  ///< Ascending. The first and the last are not erased.
+    boost::container::deque<Slot> entries;  ///< Sorted by index. The first and the last slot are never erased ones.
 
-    /// The place of the first slot at or behind `index`.
+    /// The position in `entries` of the first slot at or after `index`.
     size_t PlaceOf(LogIndex index) const;
     bool Has(size_t place, LogIndex index) const { return place < entries.size() && entries[place].index == index; }
   };
 
-  IndexedMap<RegionId, Log> logs_;  ///< None is empty.
+  IndexedMap<RegionId, Log> logs_;  ///< A region without held rows has no element.
   size_t size_ = 0;
 };
 

@@ -12,32 +12,33 @@
 
 namespace orrery::journal {
 
-/// Checks the journal of an engine that is not open, and yields what its tables may lack. It changes no file, and holds
-/// one segment in memory at most. Its functions block.
+/// Checks the journal of an engine that is not open, and returns the changes that its tables may lack. It changes no
+/// file, and holds at most one segment in memory. Its functions block.
 class Reader {
  public:
-  /// Reads all of the journal in the engine's `folder`. Null if the engine has none. kCorruption, naming the file, if
-  /// anything is damaged or missing that was synced before the last group, or that the checkpoint relies on;
-  /// kVersionMismatch; the errors of Disk. `disk` outlives the result.
+  /// Reads and checks the whole journal in the engine's `folder`. Returns null if the engine has none. Fails with
+  /// kCorruption, naming the file, if data is damaged or missing that was synced before the last group or that the
+  /// checkpoint relies on. Other errors: kVersionMismatch and those of Disk. `disk` must outlive the result.
   static Result<std::unique_ptr<Reader>> Open(Disk& disk, const std::string& folder);
 
-  /// The next changes; empty at the end. Applied in order, to tables that hold any part of them already, they give the
-  /// state as of the last intact group. Errors as of Open.
+  /// Returns the next batch of changes, or an empty batch at the end. Applying them in order gives the state after the
+  /// last intact group, even if the tables hold some of them already. Fails like Open.
   Result<WriteBatch> Next();
 
-  /// The first group is a copy of the last one found, which a failed sync may have left in the page cache alone.
-  /// Sync it before any change reaches the tables.
+  /// The state from which a Writer continues this journal. Its first group repeats the last one found, which a failed
+  /// sync may have left only in the page cache. Sync that group before any change reaches the tables.
   const Resumption& resumption() const { return resumption_; }
-  /// Where an incomplete group ends the journal.
+  /// The position of an incomplete group at the end of the journal; nullopt if there is none.
   std::optional<Position> torn_at() const { return torn_at_; }
 
  private:
-  /// The keys of an ingested table. Earlier changes of them are in the tables, and must not return on top of it.
+  /// The key range of an ingested table. Earlier changes to these keys are already in tables, and must not be replayed
+  /// over the ingested rows.
   struct Ingested {
-    Bytes first;  ///< The family, then the key.
+    Bytes first;  ///< The table's first key, prefixed with its column family.
     Bytes last;
     Position at;
-    Bytes reach;  ///< The greatest `last` up to here.
+    Bytes reach;  ///< The greatest `last` of this element and all earlier ones in `ingested_`.
   };
 
   Reader(Disk& disk, const std::string& folder, const Checkpoint& checkpoint);
@@ -57,11 +58,11 @@ class Reader {
   SegmentFiles files_;
   Resumption resumption_;
   uint64_t next_sequence_;
-  Position end_;  ///< Of the last intact group.
+  Position end_;  ///< The end of the last intact group.
   std::optional<Position> torn_at_;
   std::deque<Extent> unflushed_;
   HeldRows held_;
-  std::vector<Ingested> ingested_;  ///< By `first`.
+  std::vector<Ingested> ingested_;  ///< Sorted by `first`.
 };
 
 }  // namespace orrery::journal

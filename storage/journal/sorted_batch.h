@@ -9,25 +9,27 @@
 
 namespace orrery::journal {
 
-/// Divides the changes of a batch, in one walk, into those for RocksDB and those that stay in the journal. One object
-/// serves batch after batch, and reuses its memory.
+/// Divides the changes of a batch, in one pass, into those for RocksDB and those that stay only in the journal. One
+/// object serves many batches, and reuses its memory.
 class SortedBatch {
  public:
-  /// Changes nothing else, since RocksDB may still refuse its part. With `defers`, puts of deferred rows stay out of
-  /// that. Requires: no ranges. `batch` stays as it is until the next call.
+  /// Divides `batch`. It updates no index, because RocksDB may still refuse its part. With `defers`, puts of deferred
+  /// rows are left out of that part. Requires: `batch` has no range deletions, and is unchanged until the next call.
   void Sort(const WriteBatch& batch, const HeldRows& held, bool defers);
 
   const WriteBatch& for_tables() const { return *for_tables_; }
   bool has_log_rows() const { return !log_rows_.empty(); }
-  /// Call it once RocksDB has taken its part. `at` is where the batch's encoding lies, if it has log rows.
+  /// Updates `held` and `deferred`. Call it once RocksDB has accepted for_tables(). `at` is the position of the batch's
+  /// encoding in the journal, and matters only if the batch has log rows.
   void Track(Position at, HeldRows& held, DeferredRows& deferred);
 
  private:
   template <class Row>
   struct Noted {
     Row row;
-    bool is_kept = false;  ///< A put that stays in the journal. Otherwise the journal no longer holds the row.
-    size_t value_at = 0;   ///< In the batch's encoding.
+    /// True for a put that stays only in the journal. Otherwise the row is removed from the journal's index.
+    bool is_kept = false;
+    size_t value_at = 0;  ///< The offset of the value in the batch's encoding.
     size_t value_bytes = 0;
   };
 

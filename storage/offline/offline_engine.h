@@ -14,18 +14,19 @@ namespace orrery::offline {
 
 class ReadOnlyDb;
 
-/// What an engine checks before it lets RocksDB recover: the write-ahead log is there and intact as far as it was
-/// synced (wal_check.h). `disk` is the data directory. Holds the whole log in memory meanwhile. kCorruption names the
-/// file; kIoError.
+/// Checks, as an engine does before RocksDB recovers, that the write-ahead log exists and is intact as far as it was
+/// synced (wal_check.h). `disk` is the data directory. Reads the whole log into memory. kCorruption names the file;
+/// kIoError.
 Status CheckLogsBeforeOpen(Disk& disk);
 
-/// The rows of a stopped engine as its next start would find them, those that only its logs hold included.
+/// Reads the rows of a stopped engine as its next start would find them, including those that only its logs hold.
 /// Unlike a start, it does not complete pending imports (pending_import.h). It keeps the rows of the log in memory, and
 /// little else. Nothing suspends, and no error ends the process. Copies share one open engine, which lives as long as
 /// any copy or iterator.
 class OfflineEngine final : public EngineSnapshot {
  public:
-  /// `disk` is `directory`, a data directory. kCorruption; kVersionMismatch: a later storage format; kIoError.
+  /// `disk` and `directory` must be the same data directory. Fails with kCorruption, kIoError, or kVersionMismatch for
+  /// a later storage format.
   static Result<OfflineEngine> Open(Disk& disk, const StoredPath& directory);
 
   /// Reads fail with kCorruption or kIoError.
@@ -34,11 +35,11 @@ class OfflineEngine final : public EngineSnapshot {
   std::unique_ptr<EngineIterator> NewIterator(const KeyRange& range) override;
   Status ScanNow(const KeyRange& range, FunctionRef<bool(ByteView key, ByteView value)> visit) override;
 
-  /// RocksDB's number of the last change.
+  /// RocksDB's sequence number of the last change.
   uint64_t last_sequence() const;
   /// How often the engine was opened for writing.
   uint64_t boots() const { return boots_; }
-  /// Changes of a family that the next start replays.
+  /// The number of changes to `family` that the next start would replay from the logs.
   uint64_t UnflushedChanges(ColumnFamily family) const;
 
  private:

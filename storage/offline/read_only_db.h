@@ -16,21 +16,21 @@
 
 namespace orrery::offline {
 
-/// RocksDB, opened for reading with the engine's families and options. Internal.
+/// A RocksDB database that is opened read-only, with the engine's column families and options. Internal.
 class ReadOnlyDb {
  public:
   enum class Depth : uint8_t {
-    kManifest,  ///< Only which files there should be. Opens although tables are damaged or missing.
-    kRows,      ///< Also checks the sizes of the files, and replays the write-ahead log into memory.
+    kManifest,  ///< Reads only the list of files, and so succeeds even if tables are damaged or missing.
+    kRows,      ///< Reads the manifest, checks the sizes of the files, and replays the write-ahead log into memory.
   };
 
-  /// `directory` is a data directory. kCorruption, kIoError.
+  /// Opens the engine in the data directory `directory`. Fails with kCorruption or kIoError.
   static Result<std::unique_ptr<ReadOnlyDb>> Open(const StoredPath& directory, Depth depth);
   ~ReadOnlyDb();
 
-  /// Keeps the changes of the journal in memory, as overlay(). Errors as of Reader::Next.
+  /// Reads the changes of the journal into overlay(), in memory. Returns the errors of Reader::Next.
   Status Replay(journal::Reader& reader);
-  /// What the journal adds to db().
+  /// The changes replayed from the journal, which take precedence over the rows of db().
   rocksdb::WriteBatchWithIndex& overlay() const { return *overlay_; }
   uint64_t overlay_changes(ColumnFamily family) const { return overlay_changes_.at(static_cast<size_t>(family)); }
 

@@ -16,15 +16,16 @@ class Status;
 /// blocks, and never suspends: it is for tools, not for nodes or fibers. The caller keeps writers out of the directory.
 namespace orrery::offline {
 
-/// RocksDB's default environment, except that it decrypts, and that it refuses to create, change or remove anything,
-/// and to open a table that would abort RocksDB. Even a read-only open truncates a log and deletes files otherwise. It
-/// outlives whatever uses it.
+/// Returns an environment that decrypts the files of `of`, and refuses to create, change or remove any: even a
+/// read-only open would otherwise truncate a log and delete files. It also refuses to open a table that would abort
+/// RocksDB. It must outlive whatever uses it.
 std::shared_ptr<rocksdb::Env> NewReadOnlyEnv(const StoredPath& of);
 
-/// kIoError if a file could not be read. Anything else, a missing file included, is kCorruption.
+/// Converts RocksDB's status to kIoError if a file could not be read. Any other failure, including a missing file,
+/// becomes kCorruption.
 Status ReadFailure(const rocksdb::Status& status);
 
-/// CheckDataFormat (data_format.h) through such an environment.
+/// Calls CheckDataFormat (data_format.h) with a read-only environment.
 Status CheckDataFormatReadOnly(const std::string& directory);
 
 }  // namespace orrery::offline

@@ -7,9 +7,8 @@
 
 namespace orrery::offline {
 
-/// The options that shape an engine's files (sizes, compression, large values) as it last ran with them, from the
-/// OPTIONS file that RocksDB keeps; the others are the defaults. `directory` is a data directory. kCorruption,
-/// kIoError. Blocks.
+/// Reads from RocksDB's OPTIONS file the sizes, compression and large-value threshold with which the engine in the data
+/// directory last ran. All other options have their defaults. Fails with kCorruption or kIoError. Blocks.
 Result<EngineOptions> ReadStoredOptions(const StoredPath& directory);
 
 }  // namespace orrery::offline

@@ -9,10 +9,10 @@ class FileKeys;
 
 namespace orrery::offline {
 
-/// A data directory or a file in it, with what is needed to read it.
+/// The path of a data directory or of a file in it, with the keys that decrypt it.
 struct StoredPath {
   std::string path;
-  std::shared_ptr<const encryption::FileKeys> keys = nullptr;  ///< Null: it is not encrypted.
+  std::shared_ptr<const encryption::FileKeys> keys = nullptr;  ///< Null if the directory is not encrypted.
 
   StoredPath Below(const std::string& name) const { return {.path = path + "/" + name, .keys = keys}; }
 };

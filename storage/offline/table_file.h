@@ -17,10 +17,11 @@ class SstFileReader;
 
 namespace orrery::offline {
 
-/// What a table says of itself.
+/// The properties that a table file records about itself.
 struct TableSummary {
-  std::optional<ColumnFamily> family;  ///< None if it came with a snapshot, or from another program.
-  uint64_t entries = 0;                ///< Deletions included.
+  /// The table's column family; absent if the table came with a Raft snapshot or from another program.
+  std::optional<ColumnFamily> family;
+  uint64_t entries = 0;  ///< The number of entries, including deletions.
   uint64_t deletions = 0;
   uint64_t data_bytes = 0;
   uint64_t index_bytes = 0;
@@ -28,16 +29,16 @@ struct TableSummary {
   std::string compression;
 };
 
-/// Views die when the visit returns.
+/// One entry of a table file. Its views are valid only until the visitor returns.
 struct TableEntry {
   enum class Kind : uint8_t { kPut, kDelete, kBlob, kOther };
 
   Kind kind = Kind::kPut;
   uint64_t sequence = 0;
   ByteView key;
-  ByteView value;  ///< Of kPut and kOther.
+  ByteView value;  ///< Set only for kPut and kOther.
 
-  // Of kBlob: where the value lies.
+  // The location of the value in a blob file. These fields are set only for kBlob.
   uint64_t blob_file = 0;
   uint64_t blob_offset = 0;
   uint64_t blob_bytes = 0;
@@ -51,9 +52,9 @@ class TableFile {
   ~TableFile();
 
   TableSummary Summary() const;
-  /// Compares the checksum of every block.
+  /// Verifies the checksum of every block.
   Status Verify() const;
-  /// Gives the newest entry of each key to `visit`, in order, until it answers false.
+  /// Calls `visit` with the newest entry of each key, in key order, until it returns false.
   Status ForEach(FunctionRef<bool(const TableEntry&)> visit) const;
 
  private:

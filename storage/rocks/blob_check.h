@@ -11,8 +11,8 @@ class File;
 
 namespace orrery {
 
-/// Compares every checksum of a blob file, also those of values that no key refers to any more; RocksDB publishes no
-/// reader that does. `family`: whose file it must be, if that is known. Reads in portions of 1 MiB. kCorruption gives
+/// Verifies every checksum of a blob file, including those of values that no key refers to any more, which no public
+/// reader of RocksDB does. If `family` is given, the file must belong to it. Reads 1 MiB at a time. kCorruption gives
 /// the offset, and the caller adds the file's name; kIoError. Blocks.
 Status CheckBlobFile(File& file, std::optional<ColumnFamily> family);
 

@@ -14,26 +14,27 @@
 namespace orrery {
 
 /// Stops a compaction before it fills the disk. RocksDB then drops its output and keeps its input, so nothing is lost,
-/// and the log and flushes still have room. A compaction may always use half of what was free when it began.
+/// and the log and flushes still have space. A compaction may always use half of what was free when it began.
 ///
-/// One per open of one DB: give it to DBOptions::listeners, before any listener that takes errors seriously, and use
-/// the environment of Wrap. May be used from any thread. Nothing here suspends.
+/// Create one each time a DB is opened. Put it in DBOptions::listeners before any listener that treats errors as fatal,
+/// and use the environment that Wrap returns. May be used from any thread. Nothing here suspends.
 class CompactionGuard final : public rocksdb::EventListener {
  public:
   /// Compactions leave `spare_bytes` free on `disk`, which outlives the DB.
   CompactionGuard(Disk& disk, uint64_t spare_bytes) : disk_(disk), spare_bytes_(spare_bytes) {}
 
-  /// From now on a compaction that meets damaged input only stops too, and the DB still takes writes.
+  /// From now on, a compaction that finds damaged input is merely stopped, and the DB still accepts writes.
   void OutlastDamage() { outlasts_damage_ = true; }
-  /// The first such damage; Ok if there was none.
+  /// The first corruption that a compaction found after OutlastDamage; Ok if there was none.
   rocksdb::Status damage() const;
 
-  /// `base`, with the guard on the files of compactions. Delete it after the DB; `base` and the guard outlive it.
+  /// Returns `base` with the guard applied to the output of compactions. Delete the result after the DB. `base` and the
+  /// guard must outlive it.
   std::unique_ptr<rocksdb::Env> Wrap(rocksdb::Env* base);
 
   /// How many compactions were stopped.
   uint64_t stops() const { return stops_; }
-  /// Whether that is why a compaction has failed.
+  /// Whether a compaction that failed with `status` counts as stopped by this guard, so that the DB can continue.
   bool IsStop(const rocksdb::Status& status) const {
     return status.subcode() == rocksdb::Status::kSpaceLimit || (outlasts_damage_ && status.IsCorruption());
   }
@@ -51,7 +52,7 @@ class CompactionGuard final : public rocksdb::EventListener {
   };
 
   void Announce(const std::string& path, int job_id);
-  /// Null if the file is no compaction's.
+  /// Returns the compaction that is about to create `path`, and forgets the path. Null if no compaction creates it.
   std::shared_ptr<Job> TakeJobOf(const std::string& path);
   bool Admit(Job& job, size_t bytes);
 
@@ -61,7 +62,7 @@ class CompactionGuard final : public rocksdb::EventListener {
   std::atomic<bool> outlasts_damage_ = false;
   mutable std::mutex mutex_;
   rocksdb::Status damage_;
-  std::map<int, std::shared_ptr<Job>> jobs_;  ///< The latest ones.
+  std::map<int, std::shared_ptr<Job>> jobs_;  ///< The most recent compactions, by RocksDB's job id.
   std::map<std::string, std::shared_ptr<Job>> announced_;
 };
 

@@ -19,10 +19,10 @@ class EntryTree {
   struct Node;
 
  public:
-  /// An entry, or none. It stays usable while the tree grows.
+  /// Points to an entry, or to none if `entry` is null. It stays valid while the tree grows.
   struct Cursor {
     const char* entry = nullptr;
-    const Node* leaf = nullptr;  ///< Where the entry stood when the cursor was made.
+    const Node* leaf = nullptr;  ///< The leaf that held the entry when the cursor was made.
     uint32_t index = 0;
   };
 
@@ -31,7 +31,7 @@ class EntryTree {
 
   static ByteView InternalKeyOf(const char* entry);
 
-  /// `entry` outlives the tree. Requires: no entry has the same internal key.
+  /// `entry` must outlive the tree. Requires: no entry has the same internal key.
   void Insert(const char* entry);
 
   Cursor First() const;
@@ -45,7 +45,7 @@ class EntryTree {
 
   /// How many entries come before the key.
   uint64_t Rank(ByteView internal_key) const;
-  /// Of the nodes, without the entries.
+  /// The memory that the tree's nodes take, excluding the entries.
   size_t bytes() const { return bytes_; }
 
  private:

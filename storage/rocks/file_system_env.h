@@ -9,7 +9,7 @@
 
 namespace orrery {
 
-/// `base` with another file system, whose name it takes. `base` outlives it. Internal.
+/// A RocksDB environment that is `base` with its file system replaced by `files`. `base` must outlive it. Internal.
 class FileSystemEnv final : public rocksdb::EnvWrapper {
  public:
   FileSystemEnv(rocksdb::Env* base, std::shared_ptr<rocksdb::FileSystem> files) : EnvWrapper(base) {
@@ -20,7 +20,7 @@ class FileSystemEnv final : public rocksdb::EnvWrapper {
   rocksdb::Status DeleteFile(const std::string& path) override { return file_system_->DeleteFile(path, {}, nullptr); }
 };
 
-/// Makes the name of the file at `path` durable, with all others in its directory. Blocks.
+/// Syncs the directory that holds `path`, which makes the names of all its files durable. Blocks.
 inline rocksdb::IOStatus SyncDirectoryOf(rocksdb::FileSystem& files, const std::string& path) {
   const size_t slash = path.rfind('/');
   const rocksdb::IOOptions options;

@@ -12,7 +12,7 @@ class Env;
 
 namespace orrery {
 
-/// Keeps the manifest, and the files that it names, fit to be opened after any crash or failed write:
+/// Ensures that the manifest, and the files that it names, can be opened after any crash or failed write:
 ///
 /// - At most one record of the current manifest is unsynced, so damage before the last record is never a torn write.
 ///   A torn last record is hidden from RocksDB (torn_manifest.h).
@@ -21,13 +21,14 @@ namespace orrery {
 /// - After a failed write of a manifest or of CURRENT, or a failed sync of the directory, nothing is deleted: the next
 ///   open may or may not see the change. RocksDB forgets that after a failed ingestion, CompactFiles or SetOptions.
 ///
-/// One per open of one DB. May be used from any thread. Internal.
+/// Create one each time a DB is opened. May be used from any thread. Internal.
 class ManifestGuard {
  public:
-  /// `base` with these rules. `base` and the guard outlive the result, and that outlives the DB.
+  /// Returns `base` with the guard's rules applied. `base` and the guard must outlive the result, which must outlive
+  /// the DB.
   std::unique_ptr<rocksdb::Env> Wrap(rocksdb::Env* base);
-  /// The manifest that CURRENT durably names, and the end of its last synced change. Zeros until this open has written
-  /// one. Does not block.
+  /// The number of the manifest that CURRENT durably names, and its synced size. Both are zero until a manifest has
+  /// been written since the DB was opened. Does not block.
   SyncedSizes::File synced() const;
 
  private:
@@ -37,7 +38,7 @@ class ManifestGuard {
 
   void NoteFailure();
   void NoteSynced(SyncedSizes::File manifest);
-  /// CURRENT durably names the manifest that was synced last.
+  /// Records that CURRENT now durably names the manifest that was synced last.
   void NoteSwitched();
   bool has_failed() const;
 

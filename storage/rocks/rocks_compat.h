@@ -7,8 +7,8 @@
 #include <rocksdb/advanced_cache.h>  // The members of rocksdb::Cache.
 #endif
 
-/// Where the public interfaces of RocksDB's versions differ. Each function is a template so that it can ask the headers
-/// what they have, and selects the behaviour that all versions share. Nothing here suspends. Internal.
+/// Hides the differences between RocksDB's versions. Each function is a template so that it can test whether an option
+/// exists, and selects the behaviour that all versions share. Nothing here suspends. Internal.
 namespace orrery {
 
 /// For rocksdb::DBOptions: Open and SetOptions succeed even if the OPTIONS file cannot be written.

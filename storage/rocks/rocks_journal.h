@@ -27,35 +27,37 @@ namespace orrery {
 struct RocksCore;
 
 /// The journal of an open engine (docs/internals/decisions/0021-journal.md). Once it is active, every batch is appended
-/// to it. Log rows stay there alone until they are old, deferred rows until the next checkpoint, and the rest enters
-/// RocksDB without a write-ahead log. Every error has stopped the store. Internal; owned by the core, and used on its
-/// loop unless a function says otherwise.
+/// to it. Log rows stay only in the journal until they are old, and deferred rows until the next checkpoint. All other
+/// rows enter RocksDB without a write-ahead log. When a function returns an error, it has already stopped the store.
+/// Internal; owned by RocksCore, and used on its event loop unless a function says otherwise.
 class RocksJournal final : public RocksLog {
  public:
   explicit RocksJournal(RocksCore& core) : core_(core) {}
 
-  /// `base`, except that no table is written before the journal holds all of its rows durably. Both outlive the result.
+  /// Returns `base`, changed so that no table is written before all its rows are durable in the journal. `base` and the
+  /// journal must outlive the result.
   std::unique_ptr<rocksdb::Env> Wrap(rocksdb::Env* base);
   /// Activates a journal that `reader` has checked, and replays it. Call FinishRecovery before log rows are read. Its
   /// errors do not stop the store. Suspends.
   Status Recover(journal::Reader& reader);
-  /// As Engine::StartJournal.
+  /// Implements Engine::StartJournal.
   Status Start();
-  /// Ends the fiber of StartKeeper, if there is one. Does not suspend.
+  /// Ends the background fiber that StartKeeper began, if there is one. Does not suspend.
   void StopKeeper() { keeper_.Reset(); }
-  /// While it is, no batch may be applied or synced.
+  /// True while Start is creating the journal. No batch may be applied or synced meanwhile.
   bool is_starting() const { return is_starting_; }
 
-  // These work before it is active too, and do not suspend. The first three are as in Engine.
+  // These also work before the journal is active, and do not suspend. The first three implement methods of Engine.
   void DeferRows() { may_defer_ = true; }
   Status Reveal(const KeyRange& range);
   bool HoldsAgedEntries(RegionId region) const;
-  /// The value of a deferred row; else null. Dies with the next write.
+  /// Returns the value of a deferred row, or null for any other row. The pointer is valid until the next write.
   const Bytes* FindDeferred(ColumnFamily family, ByteView key) const;
-  /// Another twelfth of EngineOptions::reclaim_after has passed.
+  /// Marks a maintenance round, which occurs every twelfth of EngineOptions::reclaim_after.
   void NoteRound();
 
-  /// As Engine::ReadEntries, of those that only the journal holds. Does not suspend if the first is not among them.
+  /// Like Engine::ReadEntries, for the entries that only the journal holds. If the entry `begin` is not one of them, it
+  /// returns no entries and does not suspend.
   Result<std::vector<Bytes>> ReadHeldEntries(RegionId region, LogIndex begin, LogIndex end, size_t bytes_max);
 
   // These require an active journal, so they are called through RocksCore::log.
@@ -74,18 +76,18 @@ class RocksJournal final : public RocksLog {
 
  private:
   class FileSystem;
-  /// How far the journal was at a call of NoteRound.
+  /// The end of the journal, and the value of `appends_`, at one call of NoteRound.
   struct Round {
     journal::Position end;
     uint64_t appends = 0;
   };
-  /// Space is reclaimed only before the segment of so many rounds ago, if the later ones have many live entries.
+  /// A routine Empty keeps the segments of this many recent maintenance rounds if they hold many live entries.
   static constexpr size_t kSparedRounds = 6;
-  /// Entries are aged after so many, which leaves their leaders time to cut them.
+  /// Log entries count as old after this many maintenance rounds. The delay lets their leaders truncate the log first.
   static constexpr size_t kAgingRounds = 3;
 
   void Activate(journal::Resumption resumption);
-  /// From any thread. Blocks.
+  /// Makes all applied batches durable before RocksDB creates a table file. May be called from any thread. Blocks.
   Status PrecedeTable();
   Bytes Patched(const WriteBatch& batch) const;
   Status ReadHeld(const journal::HeldRows::Row& row, journal::SegmentFiles& files, Bytes& value) const;
@@ -99,15 +101,15 @@ class RocksJournal final : public RocksLog {
   RocksCore& core_;
   uint64_t salt_ = 0;
   std::optional<journal::Writer> writer_;
-  std::atomic<bool> is_active_ = false;  ///< For other threads.
+  std::atomic<bool> is_active_ = false;  ///< True once `writer_` exists. RocksDB's background threads read it.
   bool is_starting_ = false;
   std::mutex applying_;  ///< Held while a batch is in a memtable but not in the journal.
   journal::SortedBatch sorted_;
   journal::HeldRows held_;
   journal::DeferredRows deferred_;
   bool may_defer_ = false;
-  std::array<Round, kSparedRounds> rounds_{};  ///< The latest first.
-  uint64_t appends_ = 0;                       ///< Batches with log rows.
+  std::array<Round, kSparedRounds> rounds_{};  ///< The most recent maintenance rounds, the latest first.
+  uint64_t appends_ = 0;                       ///< The number of appended batches that had log rows.
   uint64_t spilled_rows_ = 0;
   uint64_t segments_at_empty_ = 0;
   Mutex checkpointing_;

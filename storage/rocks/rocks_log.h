@@ -12,8 +12,8 @@
 namespace orrery {
 
 /// The log that makes the batches of an open engine durable: RocksDB's own (rocks_wal.h), or the journal
-/// (rocks_journal.h). An error has stopped the store, unless a function says otherwise. Internal; owned by the core,
-/// and used on its loop or by the job that opens the engine.
+/// (rocks_journal.h). When a function returns an error, it has already stopped the store, unless it says otherwise.
+/// Internal; owned by RocksCore, and used on its event loop or by the job that opens the engine.
 class RocksLog {
  public:
   virtual ~RocksLog() = default;
@@ -28,17 +28,19 @@ class RocksLog {
   /// The last step of opening the engine, after imports are recovered. Call it before log rows are read. May suspend.
   virtual Status FinishRecovery() = 0;
 
-  /// Logs the batch and makes it visible. Incomplete if RocksDB or the log is full; the caller stops the store after
-  /// any other error. Requires: no ranges. Inside RocksDB. Does not suspend.
+  /// Logs the batch and makes it visible. Returns Incomplete if RocksDB or the log is full; the caller stops the store
+  /// after any other error. Requires: no range deletions. Call it where RocksDB may be called, as within
+  /// RocksCore::Inline. Does not suspend.
   virtual rocksdb::Status Apply(const WriteBatch& batch) = 0;
-  /// Call it after the tables are in the engine. Does not suspend.
+  /// Records an import, so that a replay does not overwrite it. Call it after its tables are ingested. Does not
+  /// suspend.
   virtual void NoteIngested(const PendingImport& import) = 0;
-  /// As Engine::Sync. Suspends.
+  /// Implements Engine::Sync. Suspends.
   virtual Status Sync(Lane lane) = 0;
-  /// As EngineReader::ScanNow, with its errors. It includes the rows that only the log holds.
+  /// Implements EngineReader::ScanNow, with its errors. It includes the rows that only the log holds.
   virtual Status ScanNow(const KeyRange& range, FunctionRef<bool(ByteView key, ByteView value)> visit) = 0;
-  /// Moves everything into tables. With `is_routine`, a busy journal keeps its recent entries, and as many free files
-  /// as were needed since the last call. Suspends.
+  /// Moves all logged changes into tables. With `is_routine`, a busy journal keeps its recent entries, and as many free
+  /// files as were needed since the last call. Suspends.
   virtual Status Empty(bool is_routine) = 0;
 
   /// Whether the log occupies space that only Empty frees.

@@ -7,7 +7,7 @@ namespace orrery {
 struct RocksCore;
 
 /// RocksDB's write-ahead log, which an engine uses until it has a journal. RocksDB replays it, limits its size and
-/// holds all of its rows, so several steps have nothing to do. Internal; owned by the core.
+/// holds all of its rows, so several methods have nothing to do. Internal; owned by RocksCore.
 class RocksWal final : public RocksLog {
  public:
   explicit RocksWal(RocksCore& core) : core_(core) {}

@@ -8,9 +8,9 @@ class FileSystem;
 
 namespace orrery {
 
-/// `base`, except that a manifest is read only up to a torn last record. RocksDB ignores such a record if it is cut
-/// short, but refuses one with holes, which a power loss can leave as well. No file changes: each open for writing
-/// begins a new manifest. Whether the record may be missing is for the checks in manifest.h to say. Internal.
+/// Returns `base`, changed so that reading a manifest stops before a torn last record. RocksDB ignores such a record if
+/// it is truncated, but refuses one with holes, which a power loss can also leave. No file is changed, because each
+/// open for writing begins a new manifest. The checks in manifest.h decide whether the record may be missing. Internal.
 std::shared_ptr<rocksdb::FileSystem> HideTornManifestEnds(const std::shared_ptr<rocksdb::FileSystem>& base);
 
 }  // namespace orrery

@@ -20,20 +20,20 @@ namespace orrery {
 /// rises with the backlog, and pacing ends well before the store would throttle writes. It sleeps on RocksDB's
 /// background threads, by the clock of the runtime's RocksDB environment.
 ///
-/// One per open of one DB. May be used from any thread. Nothing here suspends. Internal.
+/// Create one each time a DB is opened. May be used from any thread. Nothing here suspends. Internal.
 class WritePacer {
  public:
-  /// The rate without any backlog.
+  /// The write rate while there is no backlog.
   static constexpr uint64_t kCalmBytesPerSecond = uint64_t{40} << 20;
 
-  /// What is waiting, in the families that are furthest behind.
+  /// The pending flush and compaction work of the column families that are furthest behind.
   struct Load {
     EngineBacklog backlog;
-    /// Bytes in the active write buffer of a family that has a full one too.
+    /// The bytes in the active write buffer of a column family that also has a full buffer waiting to be flushed.
     uint64_t refilled_bytes = 0;
   };
 
-  /// While one exists nothing is paced, because somebody waits for the work.
+  /// Turns pacing off for its lifetime. Hold one while waiting for a flush or compaction.
   class Hurry {
    public:
     explicit Hurry(WritePacer& pacer) : pacer_(pacer) { ++pacer_.hurries_; }
@@ -47,24 +47,24 @@ class WritePacer {
 
   explicit WritePacer(EngineOptions options) : options_(std::move(options)) {}
 
-  /// `base`, with the tables and blob files directly in `folder` paced. Delete it after the DB; `base` and the pacer
-  /// outlive it.
+  /// Returns `base`, changed so that writes to the tables and blob files directly in `folder` are paced. Delete the
+  /// result after the DB. `base` and the pacer must outlive it.
   std::unique_ptr<rocksdb::Env> Wrap(rocksdb::Env* base, const std::string& folder);
 
-  /// Nothing is paced before this. `measure` is called by the threads that write, one at a time.
+  /// Starts pacing. The writing threads call `measure`, one at a time, to learn the backlog.
   void Start(std::function<Load()> measure);
-  /// On return `measure` is not running, and is never called again.
+  /// Ends pacing. Once it returns, the callback given to Start is not running and is never called again.
   void Stop();
 
   /// Blocks until `bytes` more may be written, for a few milliseconds at a time.
   void Pace(size_t bytes, rocksdb::SystemClock& clock);
-  /// The total of all pauses.
+  /// The total time for which Pace has slept.
   uint64_t paused_micros() const { return paused_micros_; }
 
  private:
-  /// From 0, for no backlog, to 100, where pacing ends.
+  /// Rates the backlog from 0, for none, to 100, at which pacing ends.
   uint64_t UrgencyPercent(const Load& load) const;
-  /// Takes the next turn to write one step, and returns the microseconds until then.
+  /// Reserves the next time slot for writing 256 KiB, and returns the microseconds until it.
   uint64_t ReserveStep(rocksdb::SystemClock& clock);
 
   const EngineOptions options_;
@@ -72,13 +72,13 @@ class WritePacer {
   std::atomic<uint64_t> written_bytes_ = 0;
   std::atomic<uint64_t> paused_micros_ = 0;
   std::mutex mutex_;
-  std::function<Load()> measure_;  ///< Empty: nothing is paced.
+  std::function<Load()> measure_;  ///< Measures the backlog. It is empty while pacing is off.
   uint64_t next_turn_micros_ = 0;
 };
 
-/// The number of level-0 files at which store number `store` compacts: up to half as many again as `options` say.
-/// Replicas receive the same rows, so with one number they would all be slow at once, and a quorum would hide nothing.
-/// Requires: `options` are valid. So are they with the result.
+/// Returns the number of level-0 files at which the store with id `store` compacts: 1 to 1.5 times that in `options`.
+/// Replicas receive the same rows, so with equal numbers they would all be slow at once, and no quorum would be fast.
+/// Requires: `options` are valid. They remain valid with the result.
 int StaggeredCompactionFiles(const EngineOptions& options, uint64_t store);
 
 }  // namespace orrery

@@ -20,6 +20,7 @@ inline uint32_t Masked(uint32_t crc) {
   return ((crc >> 15) | (crc << 17)) + 0xa282ead8u;
 }
 
+/// A record of RocksDB's log format, or the part of one that lies in one block. `end` is the offset just after it.
 struct Fragment {
   uint8_t type = 0;
   ByteView payload;

@@ -11,7 +11,7 @@ namespace orrery {
 /// (see storage/README.md). One per open DB, in DBOptions::listeners. Requires: flushes run one at a time.
 class WalSyncBarrier final : public rocksdb::EventListener {
  public:
-  /// Calls DB::SyncWAL. Blocks; from any thread.
+  /// Calls DB::SyncWAL. Blocks. May be called from any thread.
   rocksdb::Status SyncWal(rocksdb::DB& db) {
     const std::lock_guard<std::mutex> lock(syncing_);
     return db.SyncWAL();
