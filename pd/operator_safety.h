@@ -7,12 +7,12 @@
 
 namespace orrery {
 
-/// Begins the reason of an operator that was cancelled because of BrokenRuleOf. The rule follows.
+/// The prefix of the reason given for an operator that was cancelled because of BrokenRuleOf. The rule's text follows.
 constexpr std::string_view kBreaksRule = "it would break this rule of placement: ";
 
-/// The rule of placement that an operator of the planner would break if it were carried out on `view`; empty if it
-/// breaks none. It follows the steps on the stores' own reports, and shares no code with the planner. A region whose
-/// report contradicts itself is not judged. Requires: the view knows the operator's region. Pure.
+/// Returns the placement rule that the operator would break if it were carried out on `view`; empty if it breaks none.
+/// It simulates the steps on the stores' own reports, and shares no code with the planner. A region whose report
+/// contradicts itself is not checked. Requires: the view knows the operator's region. Pure.
 std::string_view BrokenRuleOf(const Operator& what, const ClusterView& view);
 
 }  // namespace orrery

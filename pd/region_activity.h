@@ -8,10 +8,11 @@
 
 namespace orrery {
 
-/// The load of regions, and since when they have been cold, as far as one leadership of the placement driver has seen
-/// them. A value; never suspends.
+/// Tracks the load of regions, and how long each has been idle, during one PD leadership. Its times are measured from
+/// the start of the tracking. It is a plain value, and never suspends.
 class RegionActivity {
  public:
+  /// A region's last reported load, and the time of that report.
   struct Load {
     RegionLoad load;
     Duration reported{0};
@@ -20,7 +21,7 @@ class RegionActivity {
   /// How long stores measure a load before they report it.
   void set_load_window(Duration window) { load_window_ = window; }
 
-  /// Time passes. What was warm longer than `memory` ago is forgotten.
+  /// Advances the clock by `passed`. Forgets outdated loads, and activity that is older than `memory`.
   void Advance(Duration passed, Duration memory) {
     now_ += passed;
     std::erase_if(loads_, [this](const auto& each) { return now_ - each.second.reported > ReportTime(); });
@@ -28,11 +29,11 @@ class RegionActivity {
     std::erase_if(merges_, [this](const auto& each) { return now_ - each.second.at > 16 * each.second.pause; });
   }
   void NoteLoad(const RegionLoad& load) { loads_[load.region] = {.load = load, .reported = now_}; }
-  /// The region is in use, or was just split.
+  /// Records that the region is in use or was just split, which resets ColdFor.
   void NoteWarm(RegionId region) { warm_at_[region] = now_; }
   void NoteLoadMoved() { settled_at_ = now_ + ReportTime(); }
-  /// `target` is asked to grow to `begin`. That can fail, and sizes are estimates, so the result can be split again at
-  /// once: each repeat of a merge waits four times as long as the one before.
+  /// Records an attempt to extend `target` down to the key `begin` by a merge. That can fail, and sizes are estimates,
+  /// so the result may be split again at once. Each repeat of a merge therefore waits four times as long as the last.
   void NoteMerge(RegionId target, const Bytes& begin, Duration merge_after) {
     Merge& merge = merges_[target];
     const bool repeats = merge.pause > Duration(0) && merge.begin == begin;
@@ -59,8 +60,8 @@ class RegionActivity {
     Duration pause{0};
   };
 
-  /// Within this time a region's leader, even a new one, reports its load. An older load no longer counts, and after a
-  /// move or a split for load the next one waits so long.
+  /// The time within which a region's leader, even a new one, reports its load. Older reports are dropped. After a move
+  /// or a split for load, the next one waits this long.
   Duration ReportTime() const { return load_window_ * 5 / 2; }
 
   Duration load_window_ = seconds(10);

@@ -8,15 +8,15 @@
 
 namespace orrery {
 
-/// The regions that may need one kind of repair, by id, found without visiting the others. A replica that is silent but
-/// not yet down needs none. The outlook must outlive it. Never suspends.
+/// Yields in id order the regions that may need one kind of repair, without visiting the others. A replica that is
+/// silent but not yet down needs no repair. `outlook` must outlive the queue. Never suspends.
 class RepairQueue {
  public:
   /// Holds the regions with an id above `after`.
   RepairQueue(const Outlook& outlook, Need need, RegionId after);
 
   bool empty() const { return groups_.empty(); }
-  /// Requires: it is not empty.
+  /// Removes and returns the smallest region id. Requires: the queue is not empty.
   RegionId Pop();
 
  private:

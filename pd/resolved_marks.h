@@ -9,24 +9,24 @@
 
 namespace orrery {
 
-/// For each key, the timestamp up to which a leader has reported its locks as resolved, and the least of those over all
-/// transactional keys. By key, so that splits and merges lose nothing of it. A key that nobody has reported counts as
-/// zero. A value; never suspends.
+/// Tracks each key's *mark*: the timestamp up to which a leader has reported its locks as resolved. Marks are kept by
+/// key range instead of by region, so that splits and merges lose none. A key that nobody has reported has the mark
+/// zero. It is a plain value, and never suspends.
 class ResolvedMarks {
  public:
   ResolvedMarks();
 
-  /// Replaces the smaller marks within [begin, end). An empty `end` is the end of all keys. The work depends only on
-  /// the ranges of equal marks that lie there.
+  /// Raises the marks within [begin, end) to at least `to`. An empty `end` is the end of all keys. The work depends
+  /// only on the number of ranges of equal marks there.
   void Raise(ByteView begin, ByteView end, Timestamp to);
-  /// Over all transactional keys, in constant time.
+  /// The smallest mark of any transactional key. Takes constant time.
   Timestamp Least() const;
-  /// Calls `visit(begin, end)` for the ranges of transactional keys whose mark is at most `mark`, in the order of their
-  /// keys, until it says false.
+  /// Calls `visit(begin, end)` for the ranges of transactional keys whose mark is at most `mark`, in key order, until
+  /// it returns false.
   void VisitAtMost(Timestamp mark, FunctionRef<bool(ByteView, ByteView)> visit) const;
 
   const KeyRangeMap<Timestamp>& by_key() const { return marks_; }
-  /// How many ranges Raise has looked at so far, as in pd/plan_budget.h.
+  /// The number of ranges that Raise has examined so far, a measure of work as in pd/plan_budget.h.
   uint64_t steps() const { return steps_; }
 
  private:
@@ -34,9 +34,10 @@ class ResolvedMarks {
   template <class Visit>
   void VisitBeginnings(ByteView begin, ByteView end, const Visit& visit);
 
-  Bytes first_key_;  ///< Of transactional data.
+  Bytes first_key_;  ///< The smallest row key of transactional data.
   KeyRangeMap<Timestamp> marks_;
-  std::map<Timestamp, size_t> counts_;  ///< By mark: the ranges that begin behind first_key_. None is 0.
+  /// For each mark in use, the number of its ranges that begin after `first_key_`.
+  std::map<Timestamp, size_t> counts_;
   uint64_t steps_ = 0;
 };
 

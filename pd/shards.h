@@ -10,23 +10,24 @@
 /// each event loop talks to few others and their messages share frames and syncs. Nothing suspends.
 namespace orrery {
 
+/// A planned move of the replica `leaving` to the store `to`.
 struct ReplicaMove {
   const RegionMember* leaving;
   const StoreOutlook* to;
 };
 
-/// How many pairs of `stores` are different shards.
+/// The number of pairs among `stores` that have different shard numbers.
 size_t ShardMismatches(const Outlook& outlook, const std::vector<StoreId>& stores);
 
 /// Whether the voters' shards match at least as well once the replica has moved.
 bool KeepsShardsMatching(const Outlook& outlook, const Region& region, const ReplicaMove& move);
 
-/// That move, followed by those that keep the region on matching shards: each other voter then goes to the shard of
-/// `to` on its own host. Nothing if one of them cannot now.
+/// Returns `move`, followed by the moves that keep the region on matching shards: each other voter goes to the shard of
+/// `move.to` on its own host. Returns nullopt if one of them cannot move now.
 std::optional<std::vector<ReplicaMove>> WithMatchingShards(const Outlook& outlook, const RegionReport& report,
                                                            ReplicaMove move);
 
-/// One operator for all `moves`, as Replace makes for one. Requires: there is at least one.
+/// Returns one operator that makes all `moves`, as Replace does for a single move. Requires: `moves` is not empty.
 Operator ReplaceAll(const Outlook& outlook, const RegionReport& report, std::vector<ReplicaMove> moves, Purpose purpose,
                     const std::string& why);
 

@@ -17,36 +17,38 @@ namespace orrery {
 /// sake of a set, and repairs ignore sets. Made anew for each round; `outlook` must outlive it. Nothing suspends.
 class StoreSets {
  public:
-  /// Whether moving a replica between the two gains enough.
+  /// Returns whether moving a replica from `from` to `to` improves the balance enough.
   using Gains = FunctionRef<bool(const StoreOutlook& from, const StoreOutlook& to)>;
 
-  /// In a small cluster every store has few peers anyway, and shards (pd/shards.h) make sets of their own.
+  /// Whether the cluster needs sets. A small one does not, because every store has few peers anyway. Neither does one
+  /// with shards (pd/shards.h), which form sets of their own.
   static bool AreUseful(const Outlook& outlook);
 
   explicit StoreSets(const Outlook& outlook);
 
-  /// The round has made this operator.
+  /// Accounts for an operator that the current round has made.
   void Note(const Operator& what);
 
-  /// A few regions of `from`, in the order in which it should give them to `to`: first those with a store that has most
-  /// in common with `to`, then those with one that has least in common with `from`.
+  /// Returns a few regions of `from`, in the order in which it should give them to `to`. Regions come first if another
+  /// of their stores shares many regions with `to`, and then if it shares few with `from`.
   std::vector<RegionId> RegionsToGive(const StoreOutlook& from, const StoreOutlook& to) const;
 
-  /// That move, followed by those that bring other voters to the stores with which `move.to` shares regions, or else to
-  /// empty ones. Each of them gains, and none brings two replicas closer together. Nothing if such a store is busy with
-  /// other moves: the region should wait for it.
+  /// Returns `move`, followed by moves of the other voters to stores that share regions with `move.to`, or else to
+  /// empty stores. Each satisfies `gains`, and none brings two replicas closer together. Returns nullopt if such a
+  /// store is busy with other moves, in which case the region should wait.
   std::optional<std::vector<ReplicaMove>> WithPeers(const RegionReport& report, ReplicaMove move, Gains gains) const;
 
  private:
-  /// Regions that one of them leads and the other follows, once the operators are finished.
+  /// The number of regions that one of the two stores leads and the other follows, once all operators have finished.
   size_t Shared(StoreId a, StoreId b) const;
   size_t SharedWithAll(const StoreOutlook& store, const std::vector<ReplicaMove>& moves) const;
-  /// Where the replica on `from` should go to be with `moves`; nullptr if it should stay.
+  /// The store to which the replica on `from` should go to accompany `moves`; null if it should stay.
   const StoreOutlook* PeerFor(const RegionReport& report, const StoreOutlook& from,
                               const std::vector<ReplicaMove>& moves, Gains gains) const;
 
   const Outlook& outlook_;
-  std::map<std::pair<StoreId, StoreId>, int64_t> changes_;  ///< Of Shared, by operators. The smaller id first.
+  /// How operators will change the result of Shared, for each pair of stores. The smaller id is first.
+  std::map<std::pair<StoreId, StoreId>, int64_t> changes_;
 };
 
 }  // namespace orrery

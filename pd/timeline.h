@@ -6,22 +6,24 @@
 #include "pd/pd_state.h"
 #include "runtime/base/time.h"
 
-/// Which moments a cluster's history contains (docs/internals/decisions/0023-histories.md). All functions are pure.
+/// Decides which moments belong to the history of a cluster that may have been restored or rolled back
+/// (docs/internals/decisions/0023-histories.md). An Era is one PD leadership. All functions are pure.
 namespace orrery {
 
-/// A moment that is older than so many changes of the placement driver's leader counts as one of another history.
+/// The number of PD leaderships that are remembered. A moment of an older one counts as part of another history.
 inline constexpr size_t kErasMax = 512;
 
-/// The only judge of whether the cluster's present state descends from `moment`. It ignores the keyspace. A moment
-/// without an era is contained unless it is older than the cluster.
+/// Whether the cluster's current state descends from `moment`. No other function decides that. It ignores the keyspace.
+/// A moment without a PD leadership id is contained unless it is older than the cluster.
 bool ContainsMoment(const PdState& state, const Moment& moment);
 
-/// Appends `era`, and raises the floor of etcd's revisions to `floor_ms`. Decides nothing if both are done already, or
-/// below kHistoryClusterVersion.
+/// Returns the command that appends `era` to the timeline and raises the floor of etcd's revisions to `floor_ms`. It is
+/// empty if both are done already, or below kHistoryClusterVersion.
 PdCommand DecideEra(const PdState& state, const Era& era, uint64_t floor_ms);
 
-/// For a process that begins to lead: `wall_ms` if nobody has led since that process started, and otherwise 0. The
-/// cluster was down then, and its directories may have been put back. Always 0 below kHistoryClusterVersion.
+/// Detects a cold start, for a process that becomes PD's leader. Returns `wall_ms` if nobody has led since the process
+/// started, and otherwise 0. In the first case the cluster was down, and its directories may have been replaced by
+/// older copies. Always 0 below kHistoryClusterVersion.
 uint64_t ColdStartMs(const PdState& state, uint64_t wall_ms, Duration uptime);
 
 }  // namespace orrery

@@ -6,8 +6,9 @@
 
 namespace orrery {
 
-/// An EtcdState as it will be after a batch of requests: each request sees the changes of those before it, and its own.
-/// The state outlives the draft, and does not change meanwhile. Only what says so suspends.
+/// An EtcdState as it will be after a batch of requests. Each request sees its own changes and those of earlier ones.
+/// The request being executed is *open* from its first change until Commit or RollBack. The base state must outlive the
+/// draft and stay unchanged meanwhile. Only the functions that say so suspend.
 class EtcdDraft {
  public:
   using Entry = EtcdHistory::Entry;
@@ -15,42 +16,43 @@ class EtcdDraft {
   /// No change gets a revision below `floor`.
   explicit EtcdDraft(const EtcdState& base, int64_t floor = 0);
 
-  /// Includes the open request, once that has changed a key.
+  /// The current revision. It includes the open request, once that has changed a key.
   int64_t revision() const { return head_.revision; }
   int64_t compacted() const { return head_.compacted; }
-  /// Whether reads at `revision` are refused: it is compacted, or the revisions have jumped over it.
+  /// Whether reads at `revision` are refused, because it is compacted or the revision counter has skipped it.
   bool Lacks(int64_t revision) const { return revision < head_.compacted || base_.RevisionAfterJump(revision) != 0; }
-  /// Bytes that the changes of keys will take in the log, roughly.
+  /// The approximate number of bytes that the changes of keys will take in the log.
   size_t cost() const { return added_.cost(); }
-  /// The keys that Scan has looked at, deleted ones too.
+  /// The number of keys that Scan has examined so far, including deleted ones.
   size_t scanned() const { return scanned_; }
 
-  /// Null if the key does not exist now.
+  /// Returns the key's current version; null if the key does not exist.
   const Entry* Find(ByteView key) const;
   /// The keys of `range` that exist at `revision`, in order. Suspends like YieldAfterWork.
   std::vector<const Entry*> Scan(EtcdRange range, int64_t revision) const;
 
-  /// Both belong to the open request. kNoSpace: the keys would grow beyond the limits, and nothing was changed.
+  /// Writes a key as part of the open request. kNoSpace, without any change, if the size limits would be exceeded.
   Status Put(ByteView key, ByteView value, int64_t lease);
-  /// Requires: `live` is the present version of its key.
+  /// Deletes a key as part of the open request. Requires: `live` is the key's current version.
   void Delete(const Entry& live);
-  /// Each ends the open request: the next change has a new revision.
+  /// These end the open request, by keeping or discarding its changes. The next change begins a new revision.
   void Commit() { is_open_ = false; }
   void RollBack();
 
-  /// In seconds; 0 if there is no such lease.
+  /// The TTL that the lease was granted, in seconds; 0 if there is no such lease.
   int64_t TtlOf(int64_t lease) const;
   std::vector<int64_t> Leases() const;
   /// The live keys of a lease, in order. Suspends like YieldAfterWork.
   std::vector<const Entry*> KeysOf(int64_t lease) const;
-  /// kNoSpace: there are too many. Requires: there is no such lease, and `ttl` is above 0.
+  /// Creates a lease of `ttl` seconds. kNoSpace if there are too many. Requires: the id is unused, and `ttl` > 0.
   Status Grant(int64_t lease, int64_t ttl);
-  /// Deletes its keys as one request. Requires: the lease exists. Suspends like YieldAfterWork.
+  /// Deletes the lease and its keys as one request. Requires: the lease exists. Suspends like YieldAfterWork.
   void Revoke(int64_t lease);
 
-  /// kCompacted, or kTooLarge for a future revision.
+  /// Compacts the history up to `revision`. kCompacted if that is done already; kTooLarge for a future revision.
   Status Compact(int64_t revision);
-  /// Takes a bounded step towards freeing what is compacted, and towards a history of at most `history_bytes_max`.
+  /// Takes a bounded step towards removing compacted versions. Also compacts the oldest versions while the obsolete
+  /// ones exceed `history_bytes_max`.
   void Tidy(size_t history_bytes_max);
 
   bool has_changes() const;
@@ -68,10 +70,12 @@ class EtcdDraft {
   EtcdUsage usage_before_open_;
   bool is_open_ = false;
   EtcdHistory added_;
-  std::map<int64_t, int64_t> leases_;  ///< As in EtcdCommand.
+  /// The TTLs in seconds of the leases that this draft changes; 0 if it revokes one.
+  std::map<int64_t, int64_t> leases_;
   size_t lease_count_;
   mutable size_t scanned_ = 0;
-  EtcdState::Attachments attached_;  ///< Every key that was put with a lease here, whatever became of it.
+  /// Every lease and key that this draft has put together, even if the key was changed again or rolled back.
+  EtcdState::Attachments attached_;
 };
 
 }  // namespace orrery

@@ -11,19 +11,20 @@
 
 namespace orrery {
 
-/// Grants, renews and ends leases for one leadership. Their deadlines are on the leader's monotonic clock, and not in
-/// the log. It assumes that every draft that it was given takes effect: after one that has not, make a new one.
+/// Grants, renews and ends etcd's leases during one PD leadership. Their deadlines use the leader's monotonic clock,
+/// and are not in the log. It assumes that every draft passed to it takes effect: if one does not, make a new lessor.
 class EtcdLessor {
  public:
-  /// Every lease of `state` gets its full TTL. `ids` must not repeat the draws of an earlier lessor. Does not suspend.
+  /// Every lease of `state` restarts with its full TTL. `ids` generates lease ids, and must not repeat the values of an
+  /// earlier lessor. Does not suspend.
   EtcdLessor(const EtcdState& state, Instant now, Random ids);
 
-  /// Instant::Max() if there is no lease.
+  /// The earliest deadline of any lease; Instant::Max() if there is no lease.
   Instant next_expiry() const { return by_deadline_.empty() ? Instant::Max() : by_deadline_.begin()->first; }
 
   /// Executes a call that is about leases; after an error nothing has changed. Suspends like YieldAfterWork.
   Status Execute(const etcdcallpb::Call& call, Instant now, EtcdDraft& draft, etcdcallpb::Reply& reply);
-  /// Revokes the lease of next_expiry(). Requires: there is one. Suspends like YieldAfterWork.
+  /// Revokes the lease with the earliest deadline. Requires: there is a lease. Suspends like YieldAfterWork.
   void ExpireNext(EtcdDraft& draft);
 
  private:

@@ -6,19 +6,19 @@
 
 #include "runtime/base/status.h"
 
-/// The bounds that keep etcd's clients from delaying timestamps, which share the log and the event loop with them, and
-/// the refusals in etcd's words, which its clients compare exactly.
+/// The limits that keep etcd's clients from delaying timestamps, which use the same log and event loop. Also the
+/// errors, with etcd's own messages, which its clients compare exactly.
 namespace orrery {
 
-/// Of the live keys, as EtcdUsage counts.
+/// The limit on the total size of the live keys and their values (EtcdUsage::bytes).
 inline constexpr size_t kEtcdBytesMax = size_t{16} << 20;
-/// Also bounds the largest deletion, which is one log entry.
+/// The limit on the total size of the live keys without values. It also bounds a deletion, which is one log entry.
 inline constexpr size_t kEtcdKeyBytesMax = size_t{4} << 20;
-/// Of the versions that are not live. The oldest are compacted beyond it.
+/// The limit on the total size of obsolete versions. Beyond it, the oldest are compacted.
 inline constexpr size_t kEtcdHistoryBytesMax = size_t{32} << 20;
 inline constexpr size_t kEtcdRequestBytesMax = size_t{3} << 19;
 inline constexpr size_t kEtcdResponseBytesMax = 2 * kEtcdBytesMax;
-/// A request that has looked at so many keys begins no further range: all others wait for it.
+/// A request that has examined this many keys may begin no further range, because all other requests wait for it.
 inline constexpr size_t kEtcdScannedKeysMax = 250'000;
 inline constexpr size_t kEtcdLeasesMax = 16384;
 inline constexpr int64_t kEtcdTtlSecondsMin = 2;

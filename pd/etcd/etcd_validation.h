@@ -5,11 +5,11 @@
 
 namespace orrery {
 
-/// Refuses, with kInvalidArgument or kTooLarge and in etcd's words, what is wrong whatever the state. Suspends like
-/// YieldAfterWork.
+/// Makes the checks of a call that do not depend on the state. Fails with kInvalidArgument or kTooLarge, and etcd's own
+/// message. Suspends like YieldAfterWork.
 Status ValidateEtcdCall(const etcdcallpb::Call& call);
 
-/// False if the call may be repeated. Does not suspend.
+/// Whether the call may change keys, leases or the history, so that it is not safe to repeat. Does not suspend.
 bool IsEtcdWrite(const etcdcallpb::Call& call);
 
 }  // namespace orrery

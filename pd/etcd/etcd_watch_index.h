@@ -8,14 +8,16 @@
 
 namespace orrery {
 
-/// The watchers of one member that have seen all revisions, by their ranges of keys. A change costs the logarithm of
-/// their number, plus that again for each watcher of its key. Nothing suspends.
+/// Indexes by key range the watchers of one PD member that have seen all revisions. With n watchers, a change costs
+/// O(log n), plus that again for each watcher of its key. Nothing suspends.
 class EtcdWatchIndex {
  public:
+  /// Holds watchers, and is notified when one has new events to read.
   class Owner {
    public:
     virtual ~Owner() = default;
-    /// The watcher has left the index, and has missed nothing before `revision`. Must not use the index.
+    /// Called when the index has removed the watcher `id`, which has missed nothing before `revision`. It must not use
+    /// the index.
     virtual void Resume(int64_t id, int64_t revision) = 0;
   };
 
@@ -25,13 +27,13 @@ class EtcdWatchIndex {
   EtcdWatchIndex(const EtcdWatchIndex&) = delete;
   EtcdWatchIndex& operator=(const EtcdWatchIndex&) = delete;
 
-  /// Looks at a bounded number of new changes, and resumes the watchers of their keys. Resumes all if it cannot tell.
-  /// True: it has caught up with `state`.
+  /// Examines a bounded number of new changes, and resumes the watchers of their keys. Resumes all watchers if those
+  /// changes are no longer known. Returns true once it has caught up with `state`.
   bool Dispatch(const EtcdState& state);
-  /// Returns a ticket, which is not 0. `owner` and the bytes of `range` stay until the watcher has left. Requires: the
-  /// index and the watcher have caught up with the same state.
+  /// Adds a watcher, and returns a nonzero ticket for Remove. `owner` and the bytes of `range` must stay valid while
+  /// the watcher is in the index. Requires: the index and the watcher have caught up with the same state.
   uint64_t Add(EtcdRange range, Owner& owner, int64_t id);
-  /// Requires: it is in the index.
+  /// Removes the watcher for which Add returned `ticket`. Requires: it is still in the index.
   void Remove(EtcdRange range, uint64_t ticket);
 
  private:
@@ -42,14 +44,14 @@ class EtcdWatchIndex {
   static void Erase(Tree& tree, ByteView begin, uint64_t ticket);
   /// Joins two trees, of which `left` has the smaller entries.
   static Tree Join(Tree left, Tree right);
-  /// Any one whose range contains `key`; null if there is none.
+  /// Returns any node whose range contains `key`; null if there is none.
   const Node* Find(ByteView key) const;
   void Resume(const Node& node);
 
   Random random_;
   Tree root_;
   uint64_t tickets_ = 0;
-  EtcdPosition next_;  ///< The first change that it has not looked at.
+  EtcdPosition next_;  ///< The first change that Dispatch has not examined.
 };
 
 }  // namespace orrery

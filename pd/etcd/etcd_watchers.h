@@ -12,41 +12,44 @@
 
 namespace orrery {
 
-/// The watchers of one stream. Each is a cursor into the history, so nothing queues for a slow client, and the state
-/// may be replaced between calls, as by a snapshot. Responses get the revision in their headers, and are to be sent in
-/// the order in which they were made. Watchers that have caught up wait in the member's index. Nothing suspends.
+/// The watchers of one etcd watch stream. Each is a cursor into the history, so nothing queues for a slow client, and
+/// the state may be replaced between calls, as by a snapshot. Responses carry the revision in their headers, and must
+/// be sent in the order in which they were made. Watchers that have caught up wait in the member's EtcdWatchIndex.
+/// Nothing suspends.
 class EtcdWatchers final : private EtcdWatchIndex::Owner {
  public:
   using Responses = std::vector<etcdserverpb::WatchResponse>;
 
-  /// `index` outlives the watchers. It calls `on_work` when Step has something to do again.
+  /// `index` must outlive this object. `on_work` is called when Step has work again.
   EtcdWatchers(EtcdWatchIndex& index, std::function<void()> on_work) : index_(index), on_work_(std::move(on_work)) {}
   ~EtcdWatchers() override { Clear(); }
   EtcdWatchers(const EtcdWatchers&) = delete;
   EtcdWatchers& operator=(const EtcdWatchers&) = delete;
 
-  /// Bytes that the watchers take, roughly.
+  /// The approximate memory that the watchers take, in bytes.
   size_t cost() const { return cost_; }
   bool empty() const { return watchers_.empty(); }
-  /// Whether all wait in the index. If not, any new revision may give Step something to do.
+  /// Whether all watchers wait in the index. If not, any new revision may give Step work.
   bool are_all_indexed() const { return cursors_.empty(); }
   /// Removes all watchers, without responses.
   void Clear();
 
-  /// Without `has_room`, a creation is answered by a cancellation.
+  /// Handles a request to create or cancel a watcher, or to report progress. If `has_room` is false, a new watcher is
+  /// refused with a cancellation.
   void Handle(const etcdserverpb::WatchRequest& request, bool has_room, const EtcdState& state, Responses& out);
-  /// Those that asked for progress notices, and got no event since the previous call, are owed one.
+  /// Schedules a progress notification for each watcher that requested them and had no event since the previous call.
   void OnProgressInterval();
-  /// Does a bounded amount of work, or one revision. False: there was nothing to do. No further change will get a
-  /// revision below `floor`, so a watcher that waits for such a revision is cancelled.
+  /// Does a bounded amount of work, but never splits a revision. Returns false if there was nothing to do. No future
+  /// change will get a revision below `floor`, so a watcher that waits for such a revision is cancelled.
   bool Step(const EtcdState& state, Responses& out, int64_t floor = 0);
 
  private:
   struct Watcher {
     etcdserverpb::WatchCreateRequest request;
-    int64_t next = 0;  ///< The first revision that it has not seen. Does not move while it is in the index.
+    /// The first revision that the watcher has not seen. It is not updated while the watcher is in the index.
+    int64_t next = 0;
     bool was_quiet = true;
-    uint64_t ticket = 0;  ///< Of the index; 0 while it is in `cursors_` instead.
+    uint64_t ticket = 0;  ///< The ticket from EtcdWatchIndex::Add; 0 while the watcher is in `cursors_` instead.
 
     EtcdRange range() const { return {request.key(), request.range_end()}; }
   };
@@ -61,8 +64,8 @@ class EtcdWatchers final : private EtcdWatchIndex::Owner {
 
   EtcdWatchIndex& index_;
   std::function<void()> on_work_;
-  Watchers watchers_;                              ///< By id.
-  std::set<std::pair<int64_t, int64_t>> cursors_;  ///< `next` and id of each that is not in the index.
+  Watchers watchers_;                              ///< The watchers by id.
+  std::set<std::pair<int64_t, int64_t>> cursors_;  ///< The `next` and id of each watcher that is not in the index.
   std::set<int64_t> owed_progress_;
   bool all_are_owed_progress_ = false;
   int64_t next_id_ = 0;

@@ -7,35 +7,35 @@
 
 namespace orrery::testing {
 
-/// A view of many stores and regions, on which the planner's operators take effect at once. The stores stand in three
-/// zones. One in a hundred (at least three) is new and empty, and the regions hold 48 to 95 MiB. Never suspends.
+/// A test fixture with many stores and regions, on which the planner's operators take effect at once. The stores are in
+/// three zones. One in a hundred (at least three) is new and empty, and regions hold 48 to 95 MiB. Never suspends.
 class LargeCluster {
  public:
-  /// Requires: at least 6 stores. Store n is in zone (n - 1) % 3. If `used` is not 0, only the first so many stores
-  /// hold regions; it is a multiple of 3.
+  /// Requires: at least 6 stores. Store n is in zone (n - 1) % 3. If `used` is not 0, only the first `used` stores hold
+  /// regions, and it must be a multiple of 3.
   LargeCluster(uint64_t stores, uint64_t regions, uint64_t used = 0);
 
-  /// Applies a record to the placement driver's state, and lets the view learn of it.
+  /// Applies a record to PD's state, and updates the view.
   void Record(PdRecord record);
   void Drain(StoreId store);
 
-  /// One round of the planner, which goes on from the last one.
+  /// Runs one round of the planner, which resumes the searches of the previous round.
   Plan NextPlan();
   /// Carries out the moves and leader transfers of the plan.
   void Perform(const Plan& plan);
-  /// Whether the last round ended a whole search, of one or more rounds, that ordered nothing.
+  /// Whether the last round completed a search, of one or more rounds, that started no operator.
   bool is_settled() const { return is_settled_; }
 
-  /// With how many others a store shares regions, on average over those that have any.
+  /// The average number of other stores with which a store shares regions. Stores without regions do not count.
   double MeanPeers() const;
 
   const PdState& state() const { return state_; }
   ClusterView& view() { return view_; }
   uint64_t moves() const { return moves_; }
   uint64_t transfers() const { return transfers_; }
-  /// Replicas that came back to a store that they had left.
+  /// The number of replicas that were moved back to a store that they had left.
   uint64_t returns() const { return returns_; }
-  /// Of the longest round.
+  /// The largest number of steps that one round of the planner took.
   uint64_t steps_max() const { return steps_max_; }
 
  private:
@@ -45,7 +45,7 @@ class LargeCluster {
   LogIndex applied_;
   ClusterView view_;
   PlanBookmark bookmark_;
-  bool is_quiet_ = true;  ///< Since the bookmark was last empty.
+  bool is_quiet_ = true;  ///< True if no operator was started since `bookmark_` was last empty.
   bool is_settled_ = false;
   std::set<std::pair<RegionId, StoreId>> left_;
   uint64_t moves_ = 0;
