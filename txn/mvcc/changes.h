@@ -8,19 +8,20 @@
 #include "runtime/base/key_span.h"
 #include "txn/mvcc/records.h"
 
-/// Finds committed puts and deletes in one state of a region. Each function does bounded work, and narrows its area to
-/// what it has covered. Requires: the region holds the area's keys, and no bound lies among the versions of a key. All
-/// suspend. kCorruption: a row cannot be decoded.
+/// These functions find committed puts and deletes in a snapshot of a region. Each does bounded work, and narrows its
+/// area to what it has covered. Requires: the region holds the area's keys, and no bound lies among the versions of a
+/// key. All suspend, and fail with kCorruption if a row cannot be decoded.
 namespace orrery::txn {
 
-/// The commits in (from, to] to some row keys, which have an end. Narrowing keeps keys.begin and `from`.
+/// Selects the commits to the row keys `keys` with timestamps in (from, to]. `keys` must have an end. Narrowing an area
+/// changes only `keys.end` and `to`.
 struct ChangeArea {
   KeySpan keys;
   Timestamp from;
   Timestamp to;
 };
 
-/// Where a commit record may stand.
+/// The timestamp and row key at which a commit record may exist.
 struct ChangeHint {
   Timestamp commit;
   Bytes row_key;
@@ -28,31 +29,34 @@ struct ChangeHint {
   friend auto operator<=>(const ChangeHint&, const ChangeHint&) = default;
 };
 
+/// A committed put or delete of one key.
 struct CommittedChange {
   Bytes row_key;
   Timestamp commit;
-  Timestamp start;             ///< Zero in an image.
-  std::optional<Bytes> value;  ///< Absent: a delete.
+  Timestamp start;  ///< The transaction's start timestamp; zero for a row of an initial image (see ScanChanges).
+  std::optional<Bytes> value;  ///< Absent if the key was deleted.
 };
 
+/// A lock that holds back a change feed, because its transaction may still commit.
 struct BlockingLock {
   Bytes row_key;
   LockRecord lock;
 };
 
-/// Narrows `area` so that no lock can still commit in it; it may become empty, with `to` == `from`. `passed` gives a
-/// timestamp up to which a lock's transaction is known not to commit, or zero. Returns some of the locks that could
-/// commit before `overdue`.
+/// Narrows `area` so that no locked transaction can still commit in it. It may become empty, with `to` == `from`.
+/// `passed` returns a timestamp up to which a lock's transaction is known not to commit, or zero. Returns some of the
+/// locks that could commit before `overdue`.
 Result<std::vector<BlockingLock>> StopAtLocks(const RegionSnapshot& snapshot, ChangeArea& area, Timestamp overdue,
                                               FunctionRef<Timestamp(const LockRecord&)> passed);
 
-// These end with the change that reaches `bytes_max`, and never leave the area empty. Requires: it is not.
+// The functions below stop after the change that reaches `bytes_max`. They require a non-empty area, and leave one.
 
-/// Reads all versions of the keys. `with_image`: instead of the changes at from + 1, it returns a put at that time for
-/// each key that exists then. By key, then by commit.
+/// Finds the changes by scanning all versions of the keys, and orders them by key, then by commit. With `with_image`,
+/// the changes at from + 1 are replaced by an initial image: a put at that time for each key that exists then.
 Result<std::vector<CommittedChange>> ScanChanges(const RegionSnapshot& snapshot, ChangeArea& area, bool with_image,
                                                  size_t bytes_max);
-/// Reads only at `hints`, which are ascending, lie in the area, and include all its changes. By commit, then by key.
+/// Reads the changes at `hints`, and orders them by commit, then by key. `hints` must be ascending, lie in the area,
+/// and include all its changes.
 Result<std::vector<CommittedChange>> ReadChanges(const RegionSnapshot& snapshot, ChangeArea& area,
                                                  std::vector<ChangeHint> hints, size_t bytes_max);
 

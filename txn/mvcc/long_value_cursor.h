@@ -6,18 +6,19 @@
 
 namespace orrery::txn {
 
-/// Finds the long values of a scan's rows by walking beside it, which costs a third of looking each one up. Where old
-/// versions or very large values lie in the way, it looks them up after all.
+/// Reads the long values of a scan's rows with a second iterator that advances with the scan, which costs a third of
+/// looking up each one. It falls back to lookups where old versions or very large values are in the way.
 class LongValueCursor {
  public:
-  /// For row keys in [begin, end), as MvccScan::Options has them. `snapshot`, `begin` and `end` outlive it.
+  /// Serves a scan of the row keys in [begin, end), as in MvccScan::Options. `snapshot`, `begin` and `end` must outlive
+  /// the cursor.
   LongValueCursor(const RegionSnapshot& snapshot, ByteView begin, ByteView end, bool reverse, uint32_t rows_expected);
 
-  /// As MvccReader::ValueOf. Requires: row keys come in the scan's order. Suspends.
+  /// Returns the value of `put`, like MvccReader::ValueOf. Requires: row keys come in the scan's order. Suspends.
   Result<Bytes> ValueOf(ByteView row_key, CommitRecord put);
 
  private:
-  /// Whether `rows_` now stands at that version. Suspends.
+  /// Advances `rows_` a few steps towards the value written at `start`. Returns whether it got there. Suspends.
   bool Reach(ByteView row_key, Timestamp start);
 
   const RegionSnapshot& snapshot_;
@@ -25,8 +26,8 @@ class LongValueCursor {
   const ByteView end_;
   const bool reverse_;
   const uint32_t rows_expected_;
-  std::unique_ptr<EngineIterator> rows_;  ///< Null until a walk begins, and after one has lost its way.
-  uint64_t lookups_left_;                 ///< Before the next walk.
+  std::unique_ptr<EngineIterator> rows_;  ///< Null before the first use, and after falling back to lookups.
+  uint64_t lookups_left_;                 ///< The number of point lookups to make before trying the iterator again.
   uint64_t lookups_after_miss_ = 0;
 };
 
