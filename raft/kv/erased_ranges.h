@@ -7,37 +7,39 @@
 
 namespace orrery {
 
-/// Transactional keys that lost their history by a range deletion.
+/// A range of transactional keys whose versions were removed by a range deletion.
 struct ErasedRange {
-  KeySpan keys;  ///< Row keys; it has an end.
-  Timestamp at;  ///< Above the erased commits, and above all that feeds had resolved there before.
+  KeySpan keys;  ///< The row keys. The span always has an end.
+  Timestamp at;  ///< A timestamp above the erased commits, and above all that change feeds had resolved there before.
 
   friend bool operator==(const ErasedRange&, const ErasedRange&) = default;
 };
 
-///   range := begin:length-prefixed end:length-prefixed at:varint
+/// Appends the range as `begin:length-prefixed end:length-prefixed at:varint`.
 void EncodeErasedRange(const ErasedRange& range, Encoder& encoder);
-/// kCorruption if it is malformed or empty.
+/// Fails with kCorruption if the range is malformed or empty.
 Result<ErasedRange> DecodeErasedRange(Decoder& decoder);
 
-/// Where a change feed cannot learn from a region's versions what has happened. It may name more keys and later times
-/// than were added, never fewer. Replicated, and a function of the region's log. Pure.
+/// The ranges of a region in which deletions removed versions, so that a change feed cannot reconstruct the changes. It
+/// may name more keys and later times than were added, never fewer. It is replicated, and depends only on the region's
+/// log. Pure.
 class ErasedRanges {
  public:
   static constexpr size_t kRangesMax = 16;
 
   void Add(ErasedRange range);
-  /// An empty `end` is the end of all keys.
+  /// Drops the ranges that do not overlap [begin, end). An empty `end` is the end of all keys.
   void KeepWithin(ByteView begin, ByteView end);
-  /// No feed may stand below the safe point, so none needs what was erased by then.
+  /// Drops the ranges that were erased at or before the safe point `safe`. No feed may resume below it.
   void DropUpTo(Timestamp safe);
 
-  /// The first that overlaps `keys` and was erased after `from`; null if there is none. Valid until the next change.
+  /// Returns the first range that overlaps `keys` and was erased after `from`; null if there is none. The pointer is
+  /// valid until the next change.
   const ErasedRange* FirstAfter(const KeySpan& keys, Timestamp from) const;
-  /// Disjoint, in key order.
+  /// The ranges in key order. They do not overlap.
   const std::vector<ErasedRange>& ranges() const { return ranges_; }
 
-  /// The ranges, one after the other.
+  /// Concatenates the output of EncodeErasedRange for all ranges.
   Bytes Encode() const;
   /// kCorruption if malformed.
   static Result<ErasedRanges> Decode(ByteView bytes);

@@ -2,21 +2,24 @@
 
 #include "raft/models/check.h"
 
-/// Model F, replicas: two stores apply the committed logs of a source and a target at their own pace, crash, take
-/// snapshots and remove orphans. The target makes up to two attempts. Requests to freeze and thaw arrive at any time.
+/// Model F of a region merge, for its replicas. Two stores apply the committed logs of a source and a target at their
+/// own pace, crash, install snapshots and remove orphaned replicas. The target makes up to two attempts. Requests to
+/// freeze and thaw arrive at any time.
 ///
 /// Invariants: every replica of the target absorbs the source's last value; the source never serves once `absorb` is
 /// logged; and it is not frozen once the target has ended the attempt.
 namespace orrery::models {
 
+/// The protocol rules of the MergeReplicas model. Turning one off shows whether the invariants need it.
 struct MergeReplicaRules {
   bool synced = true;               ///< A member reports only what it has applied durably.
-  bool names_attempt = true;        ///< Its report names the attempt.
-  bool thaw_raises_version = true;  ///< Whether or not the source is frozen.
-  bool keeps_expected = true;       ///< An orphan stays while the local target expects it.
-  bool keeps_rows = true;           ///< The absorbed replica is removed without its rows.
+  bool names_attempt = true;        ///< A member's report names the merge attempt that it is ready for.
+  bool thaw_raises_version = true;  ///< Thawing raises the source's version, whether or not it is frozen.
+  bool keeps_expected = true;       ///< An orphaned source replica stays while the local target expects it.
+  bool keeps_rows = true;           ///< Removing the absorbed replica leaves its rows in place.
 };
 
+/// A model-checker specification of how two stores apply the logs of a merge's source and target.
 class MergeReplicas {
  public:
   static constexpr int kMembers = 2;
@@ -69,7 +72,7 @@ class MergeReplicas {
  private:
   struct Source {
     uint8_t version = 0;
-    uint8_t frozen = 0;  ///< The attempt.
+    uint8_t frozen = 0;  ///< The merge attempt that froze the source; 0 if it is not frozen.
     uint8_t value = 0;
   };
 

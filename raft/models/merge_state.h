@@ -4,27 +4,29 @@
 
 #include "raft/models/check.h"
 
-/// Model F, state beside the rows: what the target must take over, or forget, when it absorbs the source. Key 0 starts
-/// in the source and key 1 in the target, whose leaders are on different stores.
+/// Model F of a region merge, for the state other than rows: what the target must take over, or forget, when it absorbs
+/// the source. Key 0 starts in the source and key 1 in the target, whose leaders are on different stores.
 ///
-/// Three clients run beside the merge. One writes a batch to both keys, piece by piece under one sequence number, and
+/// Three clients run during the merge. One writes a batch to both keys, piece by piece under one sequence number, and
 /// may retry. One reads key 0 at a timestamp and then commits to it in one phase. One is the garbage collector, and key
 /// 0 has an old lock.
 namespace orrery::models {
 
+/// The protocol rules of the MergedState model. Turning one off shows whether the invariants need it.
 struct MergeStateRules {
   bool unites_memory = true;     ///< The target remembers the source's writes.
-  bool doubts_pieces = true;     ///< A repeated piece that was cut before the merge has an unknown outcome.
-  bool learns_reads = true;      ///< The target's leadership begins anew, with a fresh timestamp.
+  bool doubts_pieces = true;     ///< A retried piece of a batch that was split before the merge has an unknown outcome.
+  bool learns_reads = true;      ///< The target's leadership restarts with a fresh timestamp.
   bool forgets_progress = true;  ///< The collector's progress counts for one version of a region.
 };
 
+/// A model-checker specification of the retry, read and garbage-collection state that a merge must carry over.
 class MergedState {
  public:
   struct Range {
-    uint8_t remembers;  ///< The batch's number.
+    uint8_t remembers;  ///< 1 if the region remembers the batch's sequence number, and otherwise 0.
     uint8_t largest_read;
-    uint8_t resolved;  ///< As the placement driver believes.
+    uint8_t resolved;  ///< 1 if PD believes that the region has resolved its old locks, and otherwise 0.
   };
   struct State {
     Range regions[2];

@@ -13,7 +13,7 @@
 namespace orrery::models {
 
 constexpr int kStores = 3;
-/// The new number of each store.
+/// A permutation of the stores: element i is the new number of store i.
 using StoreNames = uint8_t[kStores];
 
 /// A hash that is equal for states that differ only by the names of their stores. rename(n, to) changes a copy of `s`.
@@ -41,7 +41,7 @@ void RenameReplicas(const Group& from, const StoreNames& to, Group& g) {
   }
 }
 
-/// The leader `l` appends an entry to its log. Requires: there is room.
+/// The leader `l` appends an entry to its log. Requires: the log is not full.
 template <class Group, class Entry>
 void AppendOwnEntry(Group& g, int l, Entry entry) {
   g.log[l][g.length[l]++] = entry;
