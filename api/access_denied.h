@@ -5,10 +5,11 @@
 
 #include "runtime/base/status_wire.h"
 
-/// How access control refuses a request.
+/// The error with which access control refuses a request.
 namespace orrery {
 
-/// The refused attempt had no effect, and retrying does not help.
+/// Returns an access-denied error with the explanation `why`. The refused request had no effect, and a retry does not
+/// help.
 inline Status AccessDenied(std::string_view why) {
   return {StatusCode::kInvalidArgument, StatusReason::kAccessDenied, std::string(kAccessDenied).append(why)};
 }

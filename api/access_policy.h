@@ -11,33 +11,33 @@
 /// The limits and the text form of users, roles and grants (api/proto/accesspb.proto). Nothing here suspends.
 namespace orrery {
 
-/// Built in, with all rights. It authenticates by certificate only.
+/// The built-in user with all rights. It authenticates only by certificate.
 inline constexpr std::string_view kRootUser = "root";
-/// Built in: whoever gives the password of redis.password_file. It may use all Redis data.
+/// The built-in user of Redis clients that give the password in redis.password_file. It may use all Redis data.
 inline constexpr std::string_view kDefaultRedisUser = "default";
-/// In a grant, instead of a keyspace's name.
+/// Stands in a grant, in place of a keyspace's name, for all keyspaces.
 inline constexpr std::string_view kAllKeyspaces = "*";
 
-/// Of a serialized policy.
+/// The largest size of a serialized policy, which holds all users and roles.
 inline constexpr size_t kPolicyBytesMax = size_t{1} << 20;
-/// Of Policy::recent_changes.
+/// The number of change ids that Policy::recent_changes keeps, by which retries are recognized.
 inline constexpr int kRecentChangesMax = 32;
 inline constexpr size_t kPasswordBytesMax = 1024;
 
-// kInvalidArgument names what is wrong.
-/// `what` is "user" or "role".
+// The Check functions fail with kInvalidArgument, whose message says what is wrong.
+/// Checks the name of a user or role. `what` is "user" or "role", for the message.
 Status CheckAccessName(std::string_view what, std::string_view name);
-/// Does not check that its keyspace exists.
+/// Checks the fields of a grant, but not that its keyspace exists.
 Status CheckGrant(const accesspb::Grant& grant);
 Status CheckPasswordHash(const accesspb::PasswordHash& password);
 
-/// "read", "write" or "admin".
+/// Returns "read", "write" or "admin".
 std::string_view PermissionName(accesspb::Permission permission);
-/// "all", "raw", "txn", "redis" or "channel".
+/// Returns "all", "raw", "txn", "redis" or "channel".
 std::string_view ModeName(accesspb::Mode mode);
-/// Printable ASCII, as in: read on raw keys with prefix "a/" in keyspace DEFAULT.
+/// Describes a grant in printable ASCII, as in: read on raw keys with prefix "a/" in keyspace DEFAULT.
 std::string GrantText(const accesspb::Grant& grant);
-/// Printable ASCII for the audit log. Never includes a password hash.
+/// Describes a change in printable ASCII, for the audit log. It never includes a password hash.
 std::string ChangeText(const accesspb::Change& change);
 
 }  // namespace orrery

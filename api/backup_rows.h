@@ -12,11 +12,11 @@
 ///          | (expires_ms + 1):varint key:length-prefixed value:length-prefixed
 namespace orrery {
 
-/// Points into a block, or into whatever it is about to be copied from.
+/// One row of a backup. It does not own its key and value, which point into a block or into the source of the row.
 struct BackupRow {
-  ByteView key;                   ///< Of a cluster: the row key (api/keys.h).
-  std::optional<ByteView> value;  ///< Absent: the key was deleted since an earlier layer.
-  uint64_t expires_ms = 0;        ///< Since 1970; 0: never.
+  ByteView key;                   ///< In a backup of a cluster, this is the row key (api/keys.h).
+  std::optional<ByteView> value;  ///< Absent if the key was deleted since an earlier layer of the backup.
+  uint64_t expires_ms = 0;        ///< The expiry time in milliseconds since 1970; 0 if the row never expires.
 
   friend bool operator==(const BackupRow&, const BackupRow&) = default;
 };
@@ -27,12 +27,12 @@ inline void AppendBackupRow(const BackupRow& row, Bytes& block) {
   if (row.value) encoder.LengthPrefixed(*row.value);
 }
 
-/// Walks a block, which outlives it.
+/// Iterates over the rows of a block, which must outlive it.
 class BackupRowReader {
  public:
   explicit BackupRowReader(ByteView block) : decoder_(block) {}
 
-  /// Nothing at the end, and where the block is malformed: ask status().
+  /// Returns the next row; nullopt at the end or at malformed bytes, which status() tells apart.
   std::optional<BackupRow> Next() {
     if (decoder_.AtEnd() || !decoder_.ok()) return std::nullopt;
     const uint64_t tag = decoder_.Varint();
@@ -43,9 +43,9 @@ class BackupRowReader {
     }
     return decoder_.ok() ? std::optional(row) : std::nullopt;
   }
-  /// Once Next has returned nothing: kCorruption if that was not the end.
+  /// Call it after Next has returned nullopt. Fails with kCorruption if the block was malformed.
   Status status() const { return decoder_.Finish("backup rows"); }
-  /// Bytes behind the last row returned.
+  /// The number of bytes after the last row returned.
   size_t remaining() const { return decoder_.remaining(); }
 
  private:

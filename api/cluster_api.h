@@ -9,7 +9,7 @@
 
 namespace orrery {
 
-/// Parses a message of clusterpb.proto. kInvalidArgument names its type.
+/// Parses a message of clusterpb.proto. Fails with kInvalidArgument, naming the type, if it is malformed.
 template <class Message>
 Result<Message> ParseClusterMessage(ByteView bytes) {
   Message message;

@@ -4,11 +4,11 @@
 
 namespace orrery {
 
-/// The first cluster version whose placement driver stores keys and leases of etcd's API.
+/// The first cluster version in which PD stores the keys and leases of etcd's API.
 inline constexpr uint32_t kEtcdClusterVersion = 3;
 
-/// Where revisions go on after a break in the cluster's history, at `ms` since 1970. No cluster makes a revision every
-/// microsecond, so no client has seen this one.
+/// The revision at which etcd's revisions continue after a restore or rollback at `ms` milliseconds since 1970. No
+/// cluster makes a revision every microsecond, so no client has seen this one.
 constexpr int64_t EtcdRevisionAt(uint64_t ms) {
   return static_cast<int64_t>(ms) * 1000;
 }

@@ -12,33 +12,35 @@ namespace feedpb {
 class Scope;
 }
 
-/// Which keys a change feed follows, and where it stands. Nothing here suspends.
+/// The keys that a change feed follows, and the cursor from which it resumes. Nothing here suspends.
 namespace orrery {
 
 /// The first cluster version whose range deletions leave the marks that feeds need.
 inline constexpr uint32_t kFeedClusterVersion = 3;
 
+/// Selects the keys that a change feed follows.
 struct FeedScope {
-  std::optional<Keyspace> keyspace = Keyspace();  ///< Absent: all transactional keys of the cluster.
-  std::optional<uint32_t> redis_database = {};    ///< Set: the rows of its Redis keys, in the default keyspace.
-  Bytes prefix = {};                              ///< Of the keys, or of the Redis keys.
+  std::optional<Keyspace> keyspace = Keyspace();  ///< Absent means all transactional keys of the cluster.
+  /// If set, the feed follows the rows of this Redis database, which lie in the default keyspace.
+  std::optional<uint32_t> redis_database = {};
+  Bytes prefix = {};  ///< The prefix of the followed keys, or Redis keys; empty for all.
 
-  /// kInvalidArgument naming the cause.
+  /// Fails with kInvalidArgument, naming the cause, if the fields are out of range or contradict each other.
   Status Validate() const;
-  /// What its transactional keys begin with. Requires: it is valid.
+  /// The common prefix of the followed transactional keys. Requires: the scope is valid.
   Bytes KeyPrefix() const;
-  /// Its row keys; the span has an end. Requires: it is valid.
+  /// The row keys that are followed. The span always has an end. Requires: the scope is valid.
   KeySpan Rows() const;
 };
 
 void ToProto(const FeedScope& scope, feedpb::Scope& out);
-/// The errors of Validate.
+/// Converts a scope from its wire form. Fails like FeedScope::Validate.
 Result<FeedScope> FeedScopeOf(const feedpb::Scope& scope);
 
-/// "CLUSTER:TIMESTAMP:ERA:KEYSPACE", or without an era "CLUSTER:TIMESTAMP", which release 085b90f reads too. A feed
-/// resumes with the commits after `checkpoint`.
+/// Returns the cursor from which a feed resumes with the commits after `checkpoint`: "CLUSTER:TIMESTAMP:ERA:KEYSPACE".
+/// If Moment::era is zero, it is "CLUSTER:TIMESTAMP", which release 0.3.0 also reads.
 std::string FeedCursor(ClusterId cluster, const Moment& checkpoint);
-/// kInvalidArgument: it is no cursor, or one of another cluster.
+/// Parses the result of FeedCursor. kInvalidArgument if `cursor` is malformed or belongs to another cluster.
 Result<Moment> ParseFeedCursor(ClusterId cluster, std::string_view cursor);
 
 }  // namespace orrery

@@ -10,81 +10,84 @@
 #include "runtime/base/bytes.h"
 #include "runtime/base/key_span.h"
 
-/// A restore or an import closes its key ranges to clients while it fills them
-/// (docs/internals/decisions/0017-backup.md). Deleting a keyspace closes it to new data for good.
+/// A *fence* closes key ranges to clients while a restore or an import, called a *job*, fills them
+/// (docs/internals/decisions/0017-backup.md). Deleting a keyspace closes it to new data permanently.
 ///
 ///   fence  := job:u64 phase:u8 start:varint commit:varint source:length-prefixed count:varint { begin end }
 ///   fences := count:varint { fence } count:varint { finished job:u64 } [ count:varint { deleted keyspace:u32 } ]
 namespace orrery {
 
-/// A job's phase only grows. Stored: never renumber.
+/// The phases of a job, which only advance. These values are stored: never renumber them.
 enum class FencePhase : uint8_t {
-  kClosed = 1,    ///< The ranges may still turn out to hold data.
-  kFilling = 2,   ///< They were empty, and take the job's rows.
+  kClosed = 1,    ///< The ranges are closed, but not yet known to be empty.
+  kFilling = 2,   ///< The ranges were found empty, and accept the job's rows.
   kAborted = 3,   ///< The job's rows are to be erased.
-  kComplete = 4,  ///< All rows are there.
-  kOpen = 5,      ///< Only in changes: ends a job that is aborted or complete.
-  kDeleted = 6,   ///< Only in changes, from cluster version 4 on: `job` is the number of a keyspace that is deleted.
+  kComplete = 4,  ///< All of the job's rows are written.
+  kOpen = 5,      ///< Used only in changes. It ends a job that is aborted or complete.
+  /// Used only in changes, from cluster version 4 on. It deletes the keyspace whose number is in Fence::job.
+  kDeleted = 6,
 };
-/// "closed", "filling" and so on.
+/// The name of a phase for messages: "closed", "filling" and so on.
 const char* FencePhaseName(FencePhase phase);
 
-/// The state of one job in one region, or a change of it.
+/// The state of one job in one region, or a requested change of that state.
 struct Fence {
   static constexpr size_t kRangesMax = 4;
   static constexpr size_t kSourceBytesMax = 256;
 
   uint64_t job = 0;
   FencePhase phase = FencePhase::kClosed;
-  std::string source = {};           ///< What is being written, for people and for resuming.
-  std::vector<KeySpan> ranges = {};  ///< All of the job's, in order, each with an end. Some may lie outside the region.
-  /// Of all transactional rows that the job writes. Not zero once it was filling.
+  /// Names the data that is being written, for messages and to recognize a job that can be resumed.
+  std::string source = {};
+  /// All ranges of the job, in order, each with an end. Some may lie outside the region.
+  std::vector<KeySpan> ranges = {};
+  /// The start and commit timestamps of all transactional rows that the job writes. Zero before the phase kFilling.
   Timestamp start = {};
   Timestamp commit = {};
 
   bool Overlaps(ByteView begin, ByteView end) const;
   bool Overlaps(const Fence& other) const;
-  /// "job 00000000000004d2 (backup ...)".
+  /// Names the job for messages, as in "job 00000000000004d2 (backup ...)".
   std::string ToString() const;
-  /// kInvalidArgument naming the field.
+  /// Fails with kInvalidArgument, saying which field is wrong.
   Status Validate() const;
   friend bool operator==(const Fence&, const Fence&) = default;
 };
 
-/// The change after which a region takes no new data of `keyspace`. Requires: it is not the default one.
+/// Returns the change after which a region accepts no new data of `keyspace`. Requires: it is not the default keyspace.
 Fence DeletionFence(Keyspace keyspace);
 
 void EncodeFence(const Fence& fence, Encoder& encoder);
 /// kCorruption if malformed or invalid.
 Result<Fence> DecodeFence(Decoder& decoder);
 
-/// The fences of one region: replicated, and a function of its log. Pure.
+/// The fences of one region. They are replicated, and depend only on the region's log. Pure.
 class Fences {
  public:
   static constexpr size_t kJobsMax = 16;
-  /// So many ended jobs are remembered, so that late copies of their requests close nothing.
+  /// The number of ended jobs that are remembered, so that late duplicates of their requests close nothing.
   static constexpr size_t kFinishedMax = 32;
 
-  /// Has no effect unless the job's phase may follow from its present one. Requires: `change` is valid.
+  /// Applies `change`, unless its phase cannot follow the job's current one. Requires: `change` is valid.
   void Apply(const Fence& change);
   /// Drops the jobs and keyspaces that have no range in [begin, end). An empty `end` is the end of all keys.
   void KeepWithin(ByteView begin, ByteView end);
   /// Takes over the fences of a merged region. The later phase of a job wins.
   void Absorb(const Fences& other);
 
-  /// kBusy naming a job other than `except_job` that has closed any of [begin, end).
+  /// Fails with kBusy, naming the job, if any job other than `except_job` has closed a part of [begin, end).
   Status CheckOpen(ByteView begin, ByteView end, uint64_t except_job = 0) const;
   Status CheckOpen(ByteView row_key) const;
-  /// For rows that add data. kInvalidArgument if the row's keyspace is deleted.
+  /// Checks a write that adds data. Fails with kInvalidArgument if the row's keyspace is deleted.
   Status CheckKeyspace(ByteView row_key) const;
-  /// Null if the job holds no fence here. Valid until the next change.
+  /// Returns the job's fence, or null if it has none in this region. The pointer is valid until the next change.
   const Fence* Find(uint64_t job) const;
   bool HasFinished(uint64_t job) const;
   const std::vector<Fence>& jobs() const { return jobs_; }
   const std::set<uint32_t>& deleted_keyspaces() const { return deleted_; }
 
   Bytes Encode() const;
-  /// Without the deleted keyspaces, so that clients of every release can decode it.
+  /// Like Encode, but without the deleted keyspaces, so that clients of every release can decode it.
   Bytes EncodeJobs() const;
   /// kCorruption if malformed.
   static Result<Fences> Decode(ByteView bytes);
@@ -95,7 +98,7 @@ class Fences {
   void Finish(uint64_t job);
 
   std::vector<Fence> jobs_;
-  std::vector<uint64_t> finished_;  ///< The oldest first.
+  std::vector<uint64_t> finished_;  ///< The ids of recently ended jobs, the oldest first.
   std::set<uint32_t> deleted_;
 };
 

@@ -6,9 +6,9 @@
 
 namespace orrery {
 
-/// Whether a region's border is the one between the raw and the transactional keys.
+/// Whether a region's boundary key is the one between the raw and the transactional keys.
 bool IsModeBorder(ByteView border);
-/// A region's border as people read it: "raw" or "txn" and the user key.
+/// Formats a region's boundary key for messages: "raw" or "txn", then the user key.
 std::string BorderText(ByteView border);
 
 }  // namespace orrery

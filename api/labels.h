@@ -6,7 +6,7 @@
 
 namespace orrery {
 
-/// Numbers the stores of one machine from 0, which a store without it has.
+/// The label that numbers the stores of one machine, from 0. A store without it is shard 0.
 inline constexpr char kShardLabel[] = "shard";
 
 inline constexpr size_t kLabelBytesMax = 64;

@@ -3,11 +3,12 @@
 #include <cstdint>
 #include <string_view>
 
-/// How unsuitable a store is as a leader. A leader hands over to a voter whose store has a lower rank, and the
-/// placement driver balances leaders among the stores of the lowest. The numbers travel on the wire: never change them.
+/// A store's *leader rank* says how unsuitable it is as a leader. A leader hands over to a voter whose store has a
+/// lower rank, and PD balances leaders among the stores of the lowest rank. The numbers are sent on the wire: never
+/// change them.
 namespace orrery {
 
-/// Up to this, a rank is the position of the store's zone in placement.leader_zones.
+/// A rank up to this value is the position of the store's zone in placement.leader_zones.
 inline constexpr uint32_t kZoneRankMax = 99;
 inline constexpr uint32_t kSlowRank = 200;
 inline constexpr uint32_t kLowSpaceRank = 300;
@@ -15,7 +16,7 @@ inline constexpr uint32_t kMaintenanceRank = 400;
 inline constexpr uint32_t kDamagedRank = 450;
 inline constexpr uint32_t kStalledRank = 500;
 
-/// Why a store has a rank above 0, to follow "store N ".
+/// Explains a rank above 0, in words that complete the sentence "store N ...".
 constexpr std::string_view LeaderRankReason(uint32_t rank) {
   if (rank >= kStalledRank) return "has a stalled disk";
   if (rank >= kDamagedRank) return "is damaged";

@@ -8,46 +8,48 @@
 #include "api/pd_api.h"
 #include "api/timestamp.h"
 
-/// Points in a cluster's history (docs/internals/decisions/0023-histories.md). A timestamp alone does not name one: a
-/// cluster that was founded again, or whose directories were put back, passes the same times with other data. Nothing
-/// here suspends.
+/// Positions in a cluster's history (docs/internals/decisions/0023-histories.md). A timestamp alone does not identify
+/// one: a cluster that was initialised again, or whose directories were replaced by older copies, passes the same times
+/// with other data. Nothing here suspends.
 namespace orrery {
 
-/// The first cluster version that records eras and the lives of keyspaces, and refuses writes to deleted keyspaces.
+/// The first cluster version that records PD's leaderships and the lifetimes of keyspaces, and refuses writes to
+/// deleted keyspaces.
 inline constexpr uint32_t kHistoryClusterVersion = 4;
 
-/// Whatever outlives a request and refers to a state of the cluster keeps one of these, and passes it to CheckMoment
-/// (client/history_witness.h) before it relies on that state again.
+/// A position in a cluster's history. Anything that outlives a request and refers to a state of the cluster keeps one,
+/// and passes it to CheckMoment (client/history_witness.h) before it relies on that state again.
 struct Moment {
-  Timestamp at = {};  ///< Zero: no moment. Every cluster contains that.
-  /// The leadership of the placement driver during which the state was read. Zero below kHistoryClusterVersion.
+  Timestamp at = {};  ///< The state's timestamp. Zero means no position, and every cluster contains that.
+  /// The id of the PD leadership during which the state was read. Zero below kHistoryClusterVersion.
   uint64_t era = 0;
-  Keyspace keyspace = {};  ///< The moment is also lost when this keyspace is deleted.
+  Keyspace keyspace = {};  ///< The moment also becomes invalid when this keyspace is deleted.
 
   friend bool operator==(const Moment&, const Moment&) = default;
 };
 
-/// The placement driver's answer about a Moment.
+/// PD's answer to whether the cluster's history contains a Moment.
 struct MomentVerdict {
   uint8_t is_contained = 0;
   uint8_t is_keyspace_deleted = 0;
-  Timestamp now;     ///< A new timestamp.
-  uint64_t era = 0;  ///< In which it was issued.
+  Timestamp now;     ///< A newly issued timestamp.
+  uint64_t era = 0;  ///< The id of the PD leadership that issued `now`.
 };
 
-/// When a keyspace existed. Its number is never used again in the same history.
+/// The lifetime of a keyspace. Its number is never used again in the same history.
 struct KeyspaceLife {
   uint32_t id = 0;
   std::string name;
-  Timestamp created = {};  ///< Zero: below kHistoryClusterVersion.
-  Timestamp deleted = {};  ///< Zero: it still exists.
+  Timestamp created = {};  ///< Zero if the keyspace was created below kHistoryClusterVersion.
+  Timestamp deleted = {};  ///< Zero while the keyspace exists.
 
   bool Includes(Timestamp at) const { return created <= at && (deleted == Timestamp() || at < deleted); }
   friend bool operator==(const KeyspaceLife&, const KeyspaceLife&) = default;
 };
 
+/// The lifetimes of a cluster's keyspaces.
 struct KeyspaceLives {
-  std::vector<KeyspaceLife> lives;  ///< By number, with the default keyspace.
+  std::vector<KeyspaceLife> lives;  ///< Sorted by number. It includes the default keyspace.
   uint32_t numbers_below = 1;       ///< No keyspace has had this number or a larger one.
 };
 

@@ -11,29 +11,29 @@ namespace orrery {
 
 using OperatorId = StrongId<struct OperatorIdTag>;
 
-/// One thing that the leader of a region is told to do. Members are named by their stores: a region has at most one on
-/// each, and its leader gives them their numbers.
+/// One action that PD requests of a region's leader. Members are named by their stores, because a region has at most
+/// one on each, and only its leader assigns their peer ids.
 struct Step {
   enum class Kind : uint8_t {
-    kAddLearner,      ///< `store` gets a replica without a vote, and catches up.
-    kPromote,         ///< It gets a vote; `instead_of`, if any, loses its own in the same joint change.
-    kRemove,          ///< Its replica goes.
-    kTransferLeader,  ///< It leads. If `instead_of` is given, anybody else than that will do.
-    kSplit,           ///< The region is split at `keys`; without keys, in halves.
-    kMerge,           ///< It absorbs its left neighbour, which begins at the only key. Needs cluster version 2.
+    kAddLearner,      ///< Adds a learner on `store`, and lets it catch up.
+    kPromote,         ///< Makes `store` a voter. `instead_of`, if set, loses its vote in the same joint change.
+    kRemove,          ///< Removes the replica on `store`.
+    kTransferLeader,  ///< Makes `store` the leader. If `instead_of` is set, any leader other than that will do.
+    kSplit,           ///< Splits the region at `keys`, or in halves if there are none.
+    kMerge,           ///< Absorbs the left neighbour, whose first key is `keys[0]`. Needs cluster version 2.
   };
 
   Kind kind = Kind::kAddLearner;
   StoreLife store{};
   StoreLife instead_of{};
   std::vector<Bytes> keys{};
-  uint64_t version = 0;  ///< kSplit and kMerge: the version of the region that is changed.
+  uint64_t version = 0;  ///< For kSplit and kMerge, the epoch version of the region that is changed.
 
   friend bool operator==(const Step&, const Step&) = default;
 };
 
-/// What the leader of a region is told, in answer to its report. It may arrive late and twice: the leader does nothing
-/// unless the region still has this epoch.
+/// PD's response to the report of a region's leader. It may arrive late or twice, so the leader does nothing unless the
+/// region still has this epoch.
 struct Instruction {
   RegionId region;
   RegionEpoch epoch;

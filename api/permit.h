@@ -12,10 +12,10 @@ namespace orrery {
 /// and confirms it before data leaves (docs/internals/access-control.md). Nothing here suspends.
 class Permit {
  public:
-  /// Whether a request that `before` allowed may still be answered.
+  /// Returns Ok if a request that was allowed under `before` may still be answered under `now`.
   using Check = FunctionRef<Status(const Rights& before, const Rights& now)>;
 
-  /// `authority` outlives it. `rights` is what it has just returned for `principal`.
+  /// `authority` must outlive the permit. `rights` is what it has just returned for `principal`.
   Permit(const Authority& authority, Principal principal, std::shared_ptr<const Rights> rights)
       : authority_(&authority), principal_(std::move(principal)), rights_(std::move(rights)) {}
 
@@ -28,8 +28,8 @@ class Permit {
     return Status::Ok();
   }
 
-  /// The check that needs no knowledge of the request. kUnavailable: a grant is gone. The client then repeats its
-  /// request, which is admitted or refused as a new one.
+  /// A Check that needs no knowledge of the request. It fails with kUnavailable if any grant was lost. The client then
+  /// repeats its request, which is admitted or refused as a new one.
   static Status CheckNoGrantLost(const Rights& before, const Rights& now) {
     if (now.HasGrantsOf(before)) return Status::Ok();
     return {StatusCode::kUnavailable, "user " + now.user() + " lost a grant while the request was in progress"};

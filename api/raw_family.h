@@ -5,18 +5,18 @@
 
 #include "runtime/base/bytes.h"
 
-/// The column families of raw data, as TiKV's clients name them. A row of `lock` or `write` is the raw row of its key
-/// (api/keys.h) plus one byte, so all families of a key lie in one region, and none meets transactional data. Nothing
-/// here suspends.
+/// The column families of raw data, as TiKV's clients name them. The row key in `lock` or `write` is the key's raw row
+/// key (api/keys.h) plus one byte. So all families of a key lie in one region, and none collides with transactional
+/// data. Nothing here suspends.
 namespace orrery {
 
-/// The first cluster version whose stores know the additional byte.
+/// The first cluster version whose stores understand the suffix byte of the families `lock` and `write`.
 inline constexpr uint32_t kRawFamilyClusterVersion = 3;
 
-/// Stored: never renumber.
+/// A column family of raw data. A nonzero value is the suffix byte of stored row keys: never change it.
 enum class RawFamily : char { kDefault = 0, kLock = 'l', kWrite = 'w' };
 
-/// An empty name is `default`. nullopt: there is no such family.
+/// Parses a family's name. An empty name means `default`. Returns nullopt for an unknown name.
 inline std::optional<RawFamily> RawFamilyNamed(ByteView name) {
   if (name.empty() || name == "default") return RawFamily::kDefault;
   if (name == "lock") return RawFamily::kLock;
@@ -32,7 +32,7 @@ inline void AppendRawFamily(RawFamily family, Bytes& row_key) {
   if (family != RawFamily::kDefault) row_key += static_cast<char>(family);
 }
 
-/// kDefault for every row key that does not end in the byte of another family.
+/// The family of a raw row key: kDefault unless the key has the suffix byte of another family.
 inline RawFamily RawFamilyOf(ByteView row_key) {
   constexpr size_t kEncodedGroupBytes = 9;
   if (row_key.size() % kEncodedGroupBytes != 1) return RawFamily::kDefault;
@@ -40,7 +40,7 @@ inline RawFamily RawFamilyOf(ByteView row_key) {
   return family == RawFamily::kLock || family == RawFamily::kWrite ? family : RawFamily::kDefault;
 }
 
-/// The row of the same key in `default`. Only such a row may be the border of a region.
+/// The row key of the same user key in the family `default`. Only such a row key may be a region's boundary.
 inline ByteView WithoutRawFamily(ByteView row_key) {
   return RawFamilyOf(row_key) == RawFamily::kDefault ? row_key : row_key.substr(0, row_key.size() - 1);
 }

@@ -5,12 +5,13 @@
 
 namespace orrery {
 
-/// `waiter` waits for `holder`, which has locked the row.
+/// An edge of the wait-for graph: the transaction `waiter` waits for `holder`, which has locked `row_key`. Both are
+/// named by their start timestamps.
 struct WaitEdge {
   Timestamp waiter;
   Timestamp holder;
   Bytes row_key;
-  Bytes tag = {};  ///< What the client calls the request that waits.
+  Bytes tag = {};  ///< An opaque label that the client gave to the waiting request.
   friend bool operator==(const WaitEdge&, const WaitEdge&) = default;
 };
 

@@ -9,10 +9,10 @@
 #include "runtime/base/tunable_size.h"
 #include "runtime/fiber/long_work.h"
 
-/// Protobuf messages that are too large for one turn of the loop.
+/// Helpers for protobuf messages that are too large to process in one iteration of the event loop.
 namespace orrery {
 
-/// False if `bytes` is no such message. Suspends like YieldAfterWork.
+/// Parses `bytes` into `message`. Returns false if they are malformed. Suspends like YieldAfterWork.
 [[nodiscard]] inline bool ParseInSlices(ByteView bytes, google::protobuf::MessageLite& message) {
   static constexpr int kChunkBytes = 16 << 10;
   static constexpr size_t kChunkUnits = 64;
@@ -33,12 +33,12 @@ namespace orrery {
   if (bytes.size() <= kChunkBytes) return message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
   Chunks chunks(bytes);
   const bool parsed = message.ParseFromZeroCopyStream(&chunks);
-  YieldAfterWork(bytes.size() / kChunkBytes * kChunkUnits);  // What follows takes about as long again.
+  YieldAfterWork(bytes.size() / kChunkBytes * kChunkUnits);  // Processing it takes about as long again.
   return parsed;
 }
 
-/// Whether encoding and destroying `response` is more than a slice of work. Takes less than that itself. Does not
-/// suspend.
+/// Whether encoding and destroying `response` would take more than one time slice of the event loop. This check takes
+/// less. Does not suspend.
 template <class Response>
 bool IsLargeResponse(const Response& response) {
   constexpr TunableSize kLargeRows("size.protocol.large_response_rows", 4096);

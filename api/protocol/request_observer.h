@@ -10,18 +10,19 @@
 
 namespace orrery {
 
-/// Sees the raw and transactional requests of one store, whichever protocol they came by. Must not change anything,
-/// nor suspend. Outlives the node. Only a simulation has one.
+/// Observes the raw and transactional requests of one store, in any protocol. It must not change anything or suspend,
+/// and must outlive the node. Only a simulation has one.
 class RequestObserver {
  public:
   using OnReply = std::function<void(const google::protobuf::Message& response)>;
 
   virtual ~RequestObserver() = default;
-  /// The result is called with the response before that leaves the store; never, if the request is dropped.
+  /// Called for each request. The returned function is called with the response before that leaves the store, and is
+  /// never called if the request is dropped.
   virtual OnReply OnRequest(std::string_view method, const google::protobuf::Message& request) = 0;
 };
 
-/// `reply`, shown to `observer` unless that is null.
+/// Wraps `reply` so that `observer` sees the request and its response. Returns `reply` itself if `observer` is null.
 template <class Response>
 Reply<Response> Observed(RequestObserver* observer, std::string_view method, const google::protobuf::Message& request,
                          Reply<Response> reply) {

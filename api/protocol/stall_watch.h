@@ -9,16 +9,16 @@
 
 namespace orrery {
 
-/// Notices stalls: the process was paused, or cut off from its cluster. Its clients may have given up meanwhile and
-/// written newer values elsewhere, so what they sent before the end of a stall must not take effect. Owned by the node.
-/// Only the streams' functions suspend.
+/// Detects *stalls*: times when the process was paused, or cut off from its cluster. Its clients may have given up
+/// meanwhile and written newer values elsewhere, so what they sent before the end of a stall must not take effect.
+/// Owned by the node. Only the functions of its streams suspend.
 class StallWatch final : private StreamTransport {
  public:
-  /// A loop that stands still for longer than `pause_max` has stalled. `runtime` outlives the watch.
+  /// A pause of the event loop counts as a stall if it exceeds `pause_max`. `runtime` must outlive this object.
   StallWatch(Runtime& runtime, Duration pause_max);
 
-  /// The runtime for serving clients: its accepted streams close instead of returning input that may have waited
-  /// through a stall. The watch outlives them.
+  /// The runtime with which to serve clients. Its accepted streams close instead of returning input that may have
+  /// waited through a stall. This object must outlive those streams.
   Runtime& guarded() { return guarded_; }
 
   /// Whether a stall has ended since `at`.
@@ -26,9 +26,10 @@ class StallWatch final : private StreamTransport {
   /// Whether input that arrives now may have waited through a stall.
   bool IsSettling();
 
-  /// It cannot reach a majority. Ignored before the first NoteContact.
+  /// Reports that the store cannot reach a majority. It is ignored before the first NoteContact.
   void NoteCutOff() { is_cut_off_ = has_had_contact_; }
-  /// It has just reached one. After a cut, this closes all streams: their input may still be retransmitted.
+  /// Reports that the store has just reached a majority. If it was cut off before, this closes all accepted streams,
+  /// because their old input may still be retransmitted.
   void NoteContact();
 
   uint64_t stalls() const { return stalls_; }
@@ -39,9 +40,10 @@ class StallWatch final : private StreamTransport {
 
   Result<std::unique_ptr<StreamListener>> Listen(std::string_view address) override;
   Result<std::unique_ptr<Stream>> Connect(std::string_view address, Deadline deadline) override;
-  /// Notices a pause that has just ended, whichever event comes first after it.
+  /// Checks whether a pause has just ended, and returns the time. The first event after a pause thus detects it.
   Instant Look();
-  /// The same for a pause within the present turn of the loop, whose time stands still. Before input is trusted.
+  /// Like Look, but also detects a pause within the current event-loop iteration, during which Clock::Now stands still.
+  /// Call it before trusting input.
   void LookAgain();
   void LookAt(Instant now);
   void EndStall();
@@ -49,9 +51,10 @@ class StallWatch final : private StreamTransport {
   Runtime& runtime_;
   Runtime guarded_;
   const Duration pause_max_;
-  const Duration step_;  ///< Between two looks. All input that has waited is read within this time, too.
+  /// The interval between periodic checks. All input that has waited is also read within this time.
+  const Duration step_;
   Instant looked_;
-  Duration wall_{};  ///< Since 1970, at the last LookAgain.
+  Duration wall_{};  ///< The wall-clock time since 1970 at the last LookAgain.
   Instant stall_ended_ = Instant::Min();
   bool has_had_contact_ = false;
   bool is_cut_off_ = false;

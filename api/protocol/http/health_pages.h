@@ -9,7 +9,7 @@
 
 namespace orrery {
 
-/// Reasons for 503 that every kind of process has.
+/// Reasons for a 503 response that every kind of process can give.
 inline constexpr char kProcessStarting[] = "starting: opening the data directory";
 inline constexpr char kProcessStopping[] = "stopping";
 
@@ -19,12 +19,12 @@ inline HttpResponse HealthResponse(std::string_view problem) {
   return HttpResponse{.status = 503, .body = EscapeLine(problem) + "\n"};
 }
 
-/// The answer of /metrics.
+/// The response to /metrics, with `text` in the Prometheus text format.
 inline HttpResponse MetricsResponse(std::string text) {
   return HttpResponse{.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = std::move(text)};
 }
 
-/// 405 unless the request only reads.
+/// Returns a 405 response unless the method is GET or HEAD, and nullopt if it is.
 inline std::optional<HttpResponse> RefuseUnlessRead(const HttpRequest& request) {
   if (request.method == "GET" || request.method == "HEAD") return std::nullopt;
   return HttpResponse{.status = 405, .body = "only GET and HEAD are allowed\n"};

@@ -9,10 +9,10 @@
 
 namespace orrery {
 
-/// Input of one connection that was received before it could be parsed. Only Clear() suspends.
+/// Buffers the input of one Redis connection that was received before it could be parsed. Only Clear() suspends.
 class RedisReadAhead {
  public:
-  /// `total_bytes` is the sum over all connections of a listener, and outlives this.
+  /// `total_bytes` counts the buffered bytes of all connections of a listener, and must outlive this object.
   explicit RedisReadAhead(size_t& total_bytes) : total_bytes_(total_bytes) {}
   ~RedisReadAhead() { total_bytes_ -= bytes_; }
   RedisReadAhead(const RedisReadAhead&) = delete;
@@ -29,7 +29,7 @@ class RedisReadAhead {
     total_bytes_ += piece.size();
   }
 
-  /// The oldest piece. Requires: bytes() > 0.
+  /// Removes and returns the oldest piece of input. Requires: bytes() > 0.
   Bytes Pop() {
     Bytes piece = std::move(pieces_.front());
     pieces_.pop_front();
@@ -38,7 +38,7 @@ class RedisReadAhead {
     return piece;
   }
 
-  /// May yield.
+  /// Discards all buffered input. Suspends like YieldAfterWork.
   void Clear() {
     while (bytes_ > 0) YieldAfterWork(WorkOfBytes(Pop().size()));
   }

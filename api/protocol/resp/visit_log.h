@@ -12,7 +12,7 @@ namespace orrery {
 /// Nothing suspends.
 class RedisVisitLog {
  public:
-  /// `log` outlives it.
+  /// `log` must outlive this object.
   RedisVisitLog(Log& log, std::string address) : log_(log), address_(std::move(address)) {}
 
   void OnCommand(const RedisWords& words);
@@ -22,7 +22,7 @@ class RedisVisitLog {
   Log& log_;
   std::string address_;
   std::deque<std::string> unanswered_;
-  /// A subscriber's replies and a muted client's do not match its commands one to one.
+  /// False once replies no longer match commands one to one: after a subscription or CLIENT REPLY.
   bool in_step_ = true;
 };
 
