@@ -9,62 +9,64 @@
 
 namespace orrery::backup {
 
-/// One state of a database, read by key. Many fibers may read at once.
+/// One consistent state of a database, from which a backup reads key ranges. Many fibers may read at once.
 class RowSource {
  public:
   struct Page {
-    Bytes rows;  ///< As in api/backup_rows.h.
-    Bytes next;  ///< The page covers [range.begin, next), which is not empty.
+    Bytes rows;  ///< A block of rows in the format of api/backup_rows.h.
+    Bytes next;  ///< The key at which to continue. The page covers [range.begin, next), which is not empty.
   };
 
   virtual ~RowSource() = default;
-  /// The first rows of `range`, ending with the one that reaches `bytes_max`, or earlier. kCompacted: the state is
-  /// gone. Suspends.
+  /// Returns the first rows of `range`. It stops at the latest after the row that reaches `bytes_max`. Fails with
+  /// kCompacted if the state is no longer available. Suspends.
   virtual Result<Page> Read(const KeySpan& range, size_t bytes_max) = 0;
 };
 
-/// Which backup to write.
+/// Chooses between a full and an incremental backup, and whether an unfinished one is resumed.
 struct BackupChoice {
-  /// Its parent is the newest finished backup of the same source, scope and history. The first of a later history is
-  /// a full one.
+  /// If set, the parent is the newest finished backup of the same source, scope and history. The first backup of a new
+  /// history is a full one all the same.
   bool incremental = false;
-  std::string parent = {};  ///< Or this one.
+  std::string parent = {};  ///< The id of the parent backup. If it is not empty, it overrides `incremental`.
   bool restart = false;     ///< Begin a new backup even if an unfinished one could be resumed.
 };
 
-/// Writes one backup: reads a source, stores what its parent lacks, and saves how far it has come, so that a later
-/// Copier resumes it. All functions that return a Status or a Result suspend.
+/// Writes one backup. It reads a source, stores what the parent backup lacks, and saves its progress, so that a later
+/// Copier can resume. All functions that return a Status or a Result suspend.
 class Copier {
  public:
   static constexpr Duration kSaveEvery = seconds(1);
 
-  /// Resumes the newest backup of the kind, source, scope and history of `wanted` if it is unfinished and has the same
-  /// raw_per_key and parent; else begins one. kNotFound: there is no parent. kCorruption: it is damaged. The references
-  /// outlive the copier.
+  /// Resumes the newest backup with the kind, source, scope and history of `wanted`, if that is unfinished and has the
+  /// same raw_per_key and parent. Otherwise begins a new one. kNotFound if a parent is needed and there is none;
+  /// kCorruption if the parent is damaged. `runtime`, `repository` and `options` must outlive the copier.
   static Result<std::unique_ptr<Copier>> Open(Runtime& runtime, Repository& repository, Manifest wanted,
                                               const BackupChoice& choice, const JobOptions& options);
   Copier(Runtime& runtime, Repository& repository, const JobOptions& options, Manifest draft, Manifest parent);
 
-  /// The caller sets the fields that describe the state: taken_ms, at, era, keyspaces, access, cut and pins.
+  /// The manifest being built. The caller sets the fields that describe the source's state: taken_ms, at, era,
+  /// keyspaces, access, cut and pins.
   Manifest& draft() { return draft_; }
   bool resumed() const { return resumed_; }
   /// Whether this object has copied anything.
   bool has_progressed() const { return has_progressed_; }
 
-  /// From now on the source has another state. What was copied is read again, and stored again where it differs.
+  /// Reports that the source now has another state. What was copied is read again, and stored again where it differs.
   void Restart();
   /// Whether all of `range` was copied.
   bool IsDone(const KeySpan& range) const { return Gaps(range).empty(); }
-  /// Copies what is not done of `range`, which lies in the scope. Work is divided at `borders`, which are in order.
+  /// Copies the parts of `range` that are not done yet. `range` must lie in the scope. The work is divided at the
+  /// sorted keys `borders`.
   Status Copy(RowSource& source, const KeySpan& range, const std::vector<Bytes>& borders);
   Status Save();
-  /// Writes the manifest, with `saved_ms`. Requires: all of the scope is done.
+  /// Writes the finished manifest, with Manifest::saved_ms set to `saved_ms`. Requires: the whole scope is copied.
   Result<Manifest> Finish(uint64_t saved_ms = 0);
 
  private:
   struct Piece {
     KeySpan range;
-    const Segment* base = nullptr;  ///< What the repository has of exactly this range.
+    const Segment* base = nullptr;  ///< The stored segment with exactly this range; null if there is none.
   };
 
   std::vector<KeySpan> Gaps(const KeySpan& range) const;
@@ -76,9 +78,9 @@ class Copier {
   Runtime& runtime_;
   Repository& repository_;
   const JobOptions& options_;
-  Manifest draft_;  ///< Its segments stand in `done_` meanwhile.
+  Manifest draft_;  ///< The manifest being built. Until it is saved, its segments are kept in `done_`.
   bool resumed_;
-  std::map<Bytes, Segment> done_;  ///< By their first key.
+  std::map<Bytes, Segment> done_;  ///< The segments copied so far, by their first key.
   std::vector<Segment> bases_;     ///< The draft's outdated segments and, where there are none, the parent's.
   uint64_t expected_bytes_;
   std::optional<Pace> pace_;

@@ -7,21 +7,22 @@
 
 namespace orrery::backup {
 
-/// `below` itself if the location is to be used without encryption, else a store on it that encrypts and authenticates
-/// every object, and the digests in their names (docs/internals/formats.md). A location without backups is encrypted if
-/// there are keys, and gets its key record with the first Put. Get fails with kCorruption for a changed object. Changes
-/// nothing. Blocks.
+/// Returns a store on top of `below` that encrypts and authenticates every object, and the digests in their names
+/// (docs/internals/formats.md). Returns `below` itself if the location is to be used without encryption. A location
+/// without backups is encrypted if `options` has keys, and gets its key record with the first Put. Get fails with
+/// kCorruption for a modified object. This call changes nothing. Blocks.
 ///
-/// kWrongTarget: the right key is not given; or keys are, and the location has plain backups and is not allowed to.
-/// kCorruption: the record is lost; also from Put, if it is gone or was replaced since. The errors of UnwrapDataKey and
-/// of `below`.
+/// Fails with kWrongTarget if the right key is not given, or if keys are given for a location with plain backups and
+/// `options` forbid those. Fails with kCorruption if the key record is lost, and so does Put if it is removed or
+/// replaced later. Also returns the errors of UnwrapDataKey and of `below`.
 Result<std::unique_ptr<ObjectStore>> UnlockStore(std::unique_ptr<ObjectStore> below,
                                                  const encryption::Options& options);
 
-/// Puts the key record of a backup location or data directory under the first master key, and returns the ids that it
-/// had. Atomic; whoever has it open is not disturbed. kNotFound if it has no record; errors as UnlockStore. Blocks.
+/// Re-encrypts the key record of a backup location or data directory with the first master key, and returns its
+/// previous key ids. It is atomic, and does not disturb current users. kNotFound if there is no record; other errors as
+/// for UnlockStore. Blocks.
 Result<encryption::KeyIds> RotateMasterKey(ObjectStore& store, const encryption::Options& options);
-/// The record. kNotFound; kCorruption; the errors of `store`. Blocks.
+/// Reads the key record of `store`. kNotFound if there is none; kCorruption; the errors of `store`. Blocks.
 Result<Bytes> ReadKeyRecord(ObjectStore& store);
 
 }  // namespace orrery::backup

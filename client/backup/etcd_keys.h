@@ -2,18 +2,18 @@
 
 #include "client/backup/cluster.h"
 
-/// The keys of etcd's API in backups. All functions suspend, and fail like those of Cluster.
+/// Backs up and restores the keys of etcd's API. All functions suspend, and fail like those of Cluster.
 namespace orrery::backup {
 
-/// The keys of one revision that have no lease. None without a placement driver.
+/// Returns the keys that have no lease, with their values, all at one revision. Empty if the cluster has no PD.
 Result<std::map<Bytes, Bytes>> ExportEtcdKeys(Cluster& cluster);
 
-/// Makes the next revision larger than any that the clients of a lost cluster have seen. Does nothing without a
-/// placement driver, or below kHistoryClusterVersion.
+/// Makes the next revision larger than any that the clients of a lost cluster have seen. Does nothing without PD, or
+/// below kHistoryClusterVersion.
 Status SkipEtcdRevisions(Cluster& cluster);
 
-/// Puts them, in several revisions; it may be repeated. kNoSpace if the cluster's own keys leave no room.
-/// Requires: cluster.pd(), and kEtcdClusterVersion.
+/// Writes `keys`, possibly in several revisions. It is safe to repeat. kNoSpace if they do not fit beside the cluster's
+/// own keys. Requires: cluster.pd(), and kEtcdClusterVersion.
 Status ImportEtcdKeys(Cluster& cluster, const std::map<Bytes, Bytes>& keys);
 
 }  // namespace orrery::backup

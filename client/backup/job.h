@@ -10,26 +10,28 @@
 #include "runtime/offload.h"
 #include "runtime/runtime.h"
 
-/// What backups, verifications and restores have in common.
+/// The options that backups, verifications and restores have in common.
 namespace orrery::backup {
 
 struct JobOptions {
-  uint32_t concurrency = 4;                ///< Segments in work at a time; at least 1.
-  uint64_t bytes_per_second = 0;           ///< Of uncompressed rows; 0: no limit.
-  size_t segment_bytes = size_t{4} << 20;  ///< At most 8 MiB.
-  size_t request_bytes = size_t{1} << 20;  ///< About so many travel in one request; at least 1.
-  /// Told as work goes on. `total_bytes` is 0 where it is unknown. Must not suspend. May be empty.
+  uint32_t concurrency = 4;                ///< The number of segments processed at a time; at least 1.
+  uint64_t bytes_per_second = 0;           ///< The rate limit for uncompressed rows; 0 means no limit.
+  size_t segment_bytes = size_t{4} << 20;  ///< The target size of a segment's rows; at most 8 MiB.
+  size_t request_bytes = size_t{1} << 20;  ///< The approximate size of the rows in one request; at least 1.
+  /// Called as the work progresses. `total_bytes` is 0 if it is unknown. Must not suspend. May be empty.
   std::function<void(const char* stage, uint64_t done_bytes, uint64_t total_bytes)> progress = {};
-  /// Asked between steps; true ends the job with kCancelled, ready to be resumed. Must not suspend. May be empty.
+  /// Polled between steps. If it returns true, the job ends with kCancelled and can be resumed. Must not suspend. May
+  /// be empty.
   std::function<bool()> is_interrupted = {};
 };
 
-/// Counts a stage's bytes, tells of them, and keeps them to the rate. Its arguments outlive it.
+/// Counts the bytes of one stage of a job, reports its progress, and enforces the rate limit. The constructor's
+/// arguments must outlive it.
 class Pace {
  public:
   Pace(Runtime& runtime, const JobOptions& options, const char* stage, uint64_t total_bytes);
 
-  /// How much to move at once: less under a low rate, so that clients wait behind less.
+  /// The size of one request. It is smaller under a low rate limit, so that each request delays clients less.
   size_t request_bytes() const;
   /// Counts bytes that were moved, and waits until the rate allows more. kCancelled if interrupted. Suspends.
   Status Moved(uint64_t bytes);
@@ -45,11 +47,11 @@ class Pace {
   Instant free_at_;
 };
 
-/// Calls `work` for 0 to count - 1, in that order, in up to `concurrency` fibers. After the first error, which it
-/// returns, nothing new begins. Suspends.
+/// Calls `work` for 0 to count - 1, in that order, in up to `concurrency` fibers. Returns the first error, after which
+/// no further call begins. Suspends.
 Status ForEachIndex(Runtime& runtime, size_t count, size_t concurrency, FunctionRef<Status(size_t)> work);
 
-/// The result of `blocking`, which runs away from the event loop. Suspends.
+/// Runs `blocking` off the event loop, and returns its result. Suspends.
 template <class Function>
 auto OffLoop(Runtime& runtime, Function blocking) {
   std::optional<decltype(blocking())> result;

@@ -11,38 +11,39 @@
 #include "api/timestamp.h"
 #include "runtime/base/bytes.h"
 
-/// What a backup consists of. Stored: docs/internals/formats.md has the layout, and a golden test freezes it.
+/// The description of a backup's contents. It is stored: docs/internals/formats.md has the layout, and a golden test
+/// freezes it.
 namespace orrery::backup {
 
-/// XXH3 under two seeds. Detects damage, not tampering.
+/// A 128-bit checksum, made of XXH3 hashes with two seeds. It detects damage, but not tampering.
 struct Digest {
   uint64_t high = 0;
   uint64_t low = 0;
 
   static Digest Of(ByteView bytes);
-  /// 32 hex digits.
+  /// Formats the digest as 32 hexadecimal digits.
   std::string ToString() const;
   friend bool operator==(const Digest&, const Digest&) = default;
 };
 
-/// One object: a compressed block of rows (api/backup_rows.h).
+/// Describes one stored object: a compressed block of rows (api/backup_rows.h).
 struct Chunk {
-  std::string backup;  ///< In whose folder it lies.
-  Digest digest;       ///< Of the rows.
+  std::string backup;  ///< The id of the backup in whose folder the object lies.
+  Digest digest;       ///< The digest of the uncompressed rows.
   uint64_t bytes = 0;
   uint64_t stored_bytes = 0;
 
   friend bool operator==(const Chunk&, const Chunk&) = default;
 };
 
-/// The rows of one key range: what is left when its layers are applied in order.
+/// Describes the rows of one key range, which are the result of applying its layers in order.
 struct Segment {
   KeySpan range;
-  Bytes last_key = {};  ///< Of its rows.
+  Bytes last_key = {};  ///< The key of the last row; empty if there are no rows.
   uint64_t rows = 0;
   uint64_t bytes = 0;
   Digest digest = {};
-  std::vector<Chunk> layers = {};  ///< None: it has no rows.
+  std::vector<Chunk> layers = {};  ///< The chunks to apply, the oldest first; empty if there are no rows.
 
   friend bool operator==(const Segment&, const Segment&) = default;
 };
@@ -56,49 +57,53 @@ struct PinnedRange {
   friend bool operator==(const PinnedRange&, const PinnedRange&) = default;
 };
 
-/// Never renumber.
+/// The kind of database that was backed up. These values are stored: never renumber them.
 enum class SourceKind : uint8_t { kCluster = 1, kEmbedded = 2 };
 
+/// Describes one backup: its source, the state that it shows, and the chunks that hold its rows.
 struct Manifest {
-  /// A segment is at most this large, whatever a manifest says.
+  /// The largest chunk that is accepted, uncompressed, whatever a manifest says.
   static constexpr uint64_t kSegmentBytesMax = uint64_t{64} << 20;
 
   std::string id;
-  std::string parent;  ///< Empty: a full backup.
+  std::string parent;  ///< The id of the parent backup; empty for a full backup.
   SourceKind kind = SourceKind::kCluster;
   std::string source;        ///< The cluster's id, or the database's directory.
-  bool raw_per_key = false;  ///< Raw rows were read without a pause, each at its own time.
-  uint64_t taken_ms = 0;     ///< When the source had this state; since 1970.
-  Timestamp at;              ///< The same as a timestamp. Zero: the source has none.
+  bool raw_per_key = false;  ///< True if raw rows were read without pausing writes, so that they are not one state.
+  uint64_t taken_ms = 0;     ///< When the source had this state, in milliseconds since 1970.
+  Timestamp at;              ///< The timestamp of this state; zero if the source has no timestamps.
   std::vector<KeySpan> scope;
-  std::map<uint32_t, std::string> keyspaces;  ///< Names by id.
+  std::map<uint32_t, std::string> keyspaces;  ///< The keyspace names by number.
   Bytes access;                               ///< Users and roles, as the cluster exports them.
-  std::map<Bytes, Bytes> etcd_keys;           ///< With their values. If there are any, the manifest has format 2.
-  std::vector<Segment> segments;              ///< By key, without overlaps. Keys between them are absent.
-  /// Unfinished: when it was saved. Finished: by when it had read all rows, in the cluster's time; 0: not known.
+  /// The keys of etcd's API with their values. If there are any, the manifest needs format 2.
+  std::map<Bytes, Bytes> etcd_keys;
+  std::vector<Segment> segments;  ///< Sorted by key, without overlaps. The ranges between them hold no keys.
+  /// In milliseconds since 1970. For an unfinished backup, when it was last saved. For a finished one, the cluster's
+  /// time by which all rows were read, or 0 if that is unknown.
   uint64_t saved_ms = 0;
 
-  // If either of the first two is set, the manifest has format 3.
-  uint64_t history = 0;          ///< As FindHistory has chosen it.
-  uint64_t era = 0;              ///< With `at` it makes a Moment.
-  uint32_t keyspaces_below = 0;  ///< As KeyspaceLives::numbers_below. Zero: not known.
+  // If `history` or `era` is not zero, the manifest has format 3, which adds these three fields.
+  uint64_t history = 0;          ///< The id of the cluster's timeline, as FindHistory chose it.
+  uint64_t era = 0;              ///< The PD leadership id that forms a Moment with `at`; 0 if unknown.
+  uint32_t keyspaces_below = 0;  ///< No keyspace has had this number or a larger one; 0 if unknown.
 
-  // Only while it is unfinished. Then `segments` are those done so far, the empty ones included.
+  // These are set only while the backup is unfinished. `segments` then holds those done so far, even empty ones.
   uint64_t cut = 0;
   std::vector<PinnedRange> pins;
-  std::vector<Segment> outdated;  ///< Done for an earlier state. They serve like a parent's.
+  /// Segments copied from an earlier state of the source. They are reused like a parent's.
+  std::vector<Segment> outdated;
 
-  /// What it is a backup of, for people: "cluster 7", "cluster 7, keyspace shop", "database /var/lib/shop".
+  /// Names the source for messages: "cluster 7", "cluster 7, keyspace shop", "database /var/lib/shop".
   std::string Subject() const;
-  /// Whether it holds less than its source.
+  /// Whether the backup covers only a part of its cluster's keys.
   bool IsPartial() const;
-  /// Whether both are of the same source, and of all its keys or of the keyspace with the same number.
+  /// Whether both backups have the same source, and cover either all its keys or the keyspace with the same number.
   bool HasSameKeysAs(const Manifest& other) const;
-  /// Equal for the backups that show one subject in one history. Those of a keyspace that was created again differ.
+  /// A key that is equal for backups with the same Subject and history. It changes if a keyspace is created again.
   std::string HistoryKey() const;
-  /// Smaller numbers that have no name in `keyspaces` are those of deleted keyspaces.
+  /// A bound on the keyspace numbers. A smaller number without a name in `keyspaces` belongs to a deleted keyspace.
   uint32_t KeyspacesBelow() const;
-  /// The other backups whose chunks it uses.
+  /// The ids of the other backups whose chunks this one uses.
   std::set<std::string> Needs() const;
   friend bool operator==(const Manifest&, const Manifest&) = default;
 };
@@ -107,9 +112,9 @@ Bytes EncodeManifest(const Manifest& manifest);
 /// kCorruption if it is truncated, damaged or inconsistent; kVersionMismatch if a later release wrote it.
 Result<Manifest> DecodeManifest(ByteView bytes);
 
-/// "20261226-183728-123-9f3a": the UTC time of its start, so that ids sort by age, and a random part.
+/// Returns an id such as "20261226-183728-123-9f3a": the UTC start time, so that ids sort by age, and a random part.
 std::string MakeBackupId(uint64_t wall_ms, uint16_t random);
-/// Milliseconds since 1970; nothing if `id` is not a backup's.
+/// The start time in a backup's id, in milliseconds since 1970; nullopt if `id` is not a valid id.
 std::optional<uint64_t> TimeOfBackupId(std::string_view id);
 
 }  // namespace orrery::backup

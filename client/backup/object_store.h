@@ -10,6 +10,7 @@
 
 namespace orrery::backup {
 
+/// One entry in the listing of an ObjectStore.
 struct ObjectInfo {
   std::string name;
   uint64_t size_bytes = 0;
@@ -30,7 +31,7 @@ class ObjectStore {
   virtual Result<Bytes> Get(std::string_view name, size_t bytes_max) = 0;
   /// The objects directly in `folder` ("" is the top), with their full names, sorted. Empty if there is no such folder.
   virtual Result<std::vector<ObjectInfo>> List(std::string_view folder) = 0;
-  /// Ok if there is no such object.
+  /// Removes an object. Succeeds if there is no such object.
   virtual Status Remove(std::string_view name) = 0;
   /// The location, for messages. Holds no credentials.
   virtual std::string Describe() const = 0;

@@ -4,7 +4,8 @@
 
 namespace orrery::backup {
 
-/// Reads from `scratch` first and then from `location`, and writes only to `scratch`. Both outlive it.
+/// An ObjectStore that reads from `scratch` first and then from `location`, and writes only to `scratch`. Both must
+/// outlive it.
 class ScratchOverlay final : public ObjectStore {
  public:
   ScratchOverlay(ObjectStore& scratch, ObjectStore& location) : scratch_(scratch), location_(location) {}
@@ -20,10 +21,10 @@ class ScratchOverlay final : public ObjectStore {
   ObjectStore& location_;
 };
 
-/// The backup that would have been taken at `to`, under the id of `base`, whose raw rows it keeps. The segments that
-/// have changed are written to `overlay`, which should stand on a ScratchOverlay. Keeps about 16 segments of changes in
-/// memory. The same arguments give the same segments. kCorruption names what is missing or damaged; kCancelled.
-/// Suspends. Requires: history.BaseFor(to, base.id) is ok.
+/// Applies the stored changes to `base`, and returns the backup that would have been taken at `to`. It keeps the id and
+/// the raw rows of `base`. Changed segments are written to `overlay`, which should use a ScratchOverlay. Keeps about 16
+/// segments of changes in memory. The same arguments give the same segments. kCorruption names what is missing or
+/// damaged; kCancelled if it is interrupted. Suspends. Requires: history.BaseFor(to, base.id) is ok.
 Result<Manifest> ReplayChanges(Runtime& runtime, Repository& overlay, const History& history, const BaseBackup& base,
                                Timestamp to, const JobOptions& options);
 

@@ -5,10 +5,12 @@
 
 namespace orrery::backup {
 
+/// The number of rows in a backup, and their sizes.
 struct BackupSizes {
   uint64_t rows = 0;
-  uint64_t bytes = 0;        ///< Of all rows, uncompressed.
-  uint64_t added_bytes = 0;  ///< Stored in its own chunks.
+  uint64_t bytes = 0;  ///< The uncompressed size of all rows.
+  /// The stored size of the backup's own chunks, without those that it shares with older ones.
+  uint64_t added_bytes = 0;
 };
 BackupSizes SizesOf(const Manifest& manifest);
 

@@ -14,13 +14,13 @@ namespace orrery::backup::conformance {
 
 using Lines = std::vector<std::string>;
 
-/// The content, or the error as text.
+/// Returns the object's content, or the error as text.
 inline std::string Read(ObjectStore& store, std::string_view name, size_t bytes_max = 64 << 20) {
   const Result<Bytes> content = store.Get(name, bytes_max);
   return content.ok() ? *content : content.status().ToString();
 }
 
-/// "name size" of each object, or the error as text.
+/// Returns a line "name size" for each object in `folder`, or the error as text.
 inline Lines Listed(ObjectStore& store, std::string_view folder) {
   const Result<std::vector<ObjectInfo>> objects = store.List(folder);
   if (!objects.ok()) return {objects.status().ToString()};

@@ -7,7 +7,7 @@
 
 namespace orrery::backup {
 
-/// The directory half of OpenLocation. Blocks. New directories get mode 0700 and new files 0600; a directory that
+/// Implements OpenLocation for a directory. Blocks. New directories get mode 0700 and new files 0600; a directory that
 /// exists keeps its mode. The writer's lock is held on the directory itself and leaves no file. kInvalidArgument if
 /// `path` is not a directory, kIoError without the permission that `use` needs.
 Result<std::unique_ptr<ObjectStore>> OpenDirectoryStore(const std::string& path, LocationUse use);

@@ -8,18 +8,19 @@
 
 namespace orrery::backup {
 
+/// How a backup directory is opened.
 enum class DirectoryUse : uint8_t {
-  kRead,    ///< It must exist.
-  kWrite,   ///< It is created if missing, and locked against other writers while the store lives.
-  kAppend,  ///< The same without the lock, for a writer that has folders of its own.
+  kRead,    ///< The directory must exist.
+  kWrite,   ///< The directory is created if missing, and locked against other writers while the store lives.
+  kAppend,  ///< Like kWrite, but without the lock, for a writer that has folders of its own.
 };
 
-/// Objects as files in a directory of the operating system. Blocks. kNotFound: it is missing. kInvalidArgument: it is
-/// not a directory. kConflict: another writer has it.
+/// Opens a store that keeps objects as files in a directory of the operating system. Blocks. kNotFound if `path` is
+/// missing, kInvalidArgument if it is not a directory, and kConflict if another writer has locked it.
 Result<std::unique_ptr<ObjectStore>> OpenDirectoryStore(const std::string& path, DirectoryUse use);
 
-/// Creates what is missing of `path`, durably and for its owner only. A file in the way is left for the caller to
-/// find. Blocks.
+/// Durably creates the missing directories of `path`, accessible only to their owner. A regular file in the way is not
+/// reported here. Blocks.
 Status MakePrivateDirectories(const std::filesystem::path& path);
 
 }  // namespace orrery::backup

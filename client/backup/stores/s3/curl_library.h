@@ -8,12 +8,12 @@
 /// megabytes and milliseconds. Any thread may call these.
 namespace orrery::backup {
 
-/// kInvalidArgument if the library is not installed. May be repeated.
+/// Loads libcurl. Fails with kInvalidArgument if it is not installed or too old. It is safe to call repeatedly.
 Status LoadCurl();
-/// Requires: LoadCurl succeeds, and libcurl has the function.
+/// Returns the address of the libcurl function `name`. Requires: LoadCurl succeeds, and libcurl has the function.
 void* CurlFunction(const char* name);
 
 }  // namespace orrery::backup
 
-/// A pointer to that function of libcurl.
+/// A typed pointer to the libcurl function with this name.
 #define ORRERY_CURL(function) (reinterpret_cast<decltype(&::function)>(::orrery::backup::CurlFunction(#function)))

@@ -10,16 +10,16 @@ namespace orrery::backup {
 /// Where the requests for an S3 location go.
 struct S3Address {
   std::string scheme;  ///< "http" or "https".
-  std::string host;    ///< With the port, unless that is the scheme's default.
+  std::string host;    ///< The host name, with the port unless that is the scheme's default.
   std::string bucket;
-  bool bucket_in_path = true;  ///< Otherwise it is part of `host`.
-  std::string prefix;          ///< Without a slash at either end; may be empty.
+  bool bucket_in_path = true;  ///< True if the bucket is named in the URL's path, and false if it is part of `host`.
+  std::string prefix;          ///< The prefix of all keys, without a slash at either end. It may be empty.
   std::string region;
 
   std::string Origin() const { return scheme + "://" + host; }
   /// The URL path of a key, or of the bucket for "".
   std::string PathOf(std::string_view key) const;
-  /// s3://BUCKET[/PREFIX].
+  /// The address in the form s3://BUCKET[/PREFIX].
   std::string Location() const;
 };
 

@@ -12,30 +12,33 @@
 
 namespace orrery::backup {
 
+/// A signed HTTP request to an S3 server. It does not own `body`.
 struct S3HttpRequest {
   std::string method;  ///< GET, PUT or DELETE.
   std::string url;
   std::vector<std::string> headers;
   ByteView body;
-  size_t answer_bytes_max = 0;  ///< Of the body of a successful answer.
+  size_t answer_bytes_max = 0;  ///< The largest body that is accepted in a successful response.
 };
 
+/// The parts of an HTTP response that the S3 client uses.
 struct S3HttpAnswer {
   long status = 0;
-  Bytes body;                       ///< Complete if `status` is 2xx; otherwise possibly only its beginning.
-  std::string etag;                 ///< The header, with its quotes.
+  Bytes body;                       ///< The whole body if `status` is 2xx; otherwise possibly only its beginning.
+  std::string etag;                 ///< The ETag header, with its quotes.
   std::string bucket_region;        ///< The header x-amz-bucket-region, if any.
   std::optional<std::time_t> date;  ///< The server's clock, in seconds since 1970.
 };
 
-/// Single HTTP attempts over connections that are kept for reuse. Follows no redirects. Thread-safe.
+/// Sends HTTP requests, one attempt each, over connections that are kept for reuse. Follows no redirects. Thread-safe.
 class S3Http {
  public:
   /// A `ca_file` that is not empty replaces the system's certificate authorities.
   S3Http(std::string ca_file, const S3Patience& patience);
 
-  /// Blocks. An answer of any HTTP status is a success. Errors: kUnavailable if nothing was sent, kUnknownOutcome for a
-  /// broken or stalled exchange, kInvalidArgument for a certificate problem, kTooLarge above `answer_bytes_max`.
+  /// Sends the request, and blocks. A response with any HTTP status is a success. Errors: kUnavailable if nothing was
+  /// sent, kUnknownOutcome for a broken or stalled exchange, kInvalidArgument for a certificate problem, kTooLarge
+  /// above `answer_bytes_max`.
   Result<S3HttpAnswer> Send(const S3HttpRequest& request);
 
  private:

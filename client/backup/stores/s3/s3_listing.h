@@ -7,9 +7,10 @@
 
 namespace orrery::backup {
 
+/// One page of a bucket's listing.
 struct S3ListingPage {
-  std::vector<ObjectInfo> objects;  ///< Named by their whole keys.
-  std::string next_token;           ///< Empty on the last page.
+  std::vector<ObjectInfo> objects;  ///< The objects, named by their whole S3 keys.
+  std::string next_token;           ///< The continuation token for the next page; empty on the last page.
 };
 
 /// Parses an answer to ListObjectsV2. kIoError if it is anything else or incomplete.

@@ -4,10 +4,10 @@
 
 namespace orrery::backup {
 
-/// How long an S3 location waits and how often it tries.
+/// The timeouts and retry limits of requests to an S3 location.
 struct S3Patience {
-  int attempts = 10;         ///< Per request, including the first.
-  int attempts_to_open = 3;  ///< Fewer, so that a mistyped endpoint is reported at once.
+  int attempts = 10;         ///< The number of attempts for each request, including the first.
+  int attempts_to_open = 3;  ///< The attempts when opening a location: fewer, so that a mistyped endpoint fails soon.
   /// The pause doubles after each failed attempt. Each wait is drawn between half of it and all of it.
   std::chrono::milliseconds first_pause{100};
   std::chrono::milliseconds longest_pause{10'000};

@@ -8,6 +8,7 @@
 
 namespace orrery::backup {
 
+/// The meaning of an S3 error response.
 struct S3Refusal {
   /// kUnavailable or kUnknownOutcome if another attempt may succeed. kNotFound for a missing key or bucket, kNoSpace
   /// for a full server, kInvalidArgument for what the user must correct.
@@ -15,8 +16,8 @@ struct S3Refusal {
   bool no_such_key = false;
 };
 
-/// Explains an answer that is not a success. The server's words are escaped, shortened and cleared of `credentials`.
-/// `now` is this machine's clock, in seconds since 1970.
+/// Explains an error response. The server's message is escaped, shortened and cleared of `credentials`. `now` is this
+/// machine's clock, in seconds since 1970.
 S3Refusal ExplainS3Refusal(const S3HttpAnswer& answer, const S3Address& address, const S3Credentials& credentials,
                            std::time_t now);
 

@@ -10,26 +10,27 @@
 
 namespace orrery::backup {
 
+/// The AWS credentials with which requests are signed.
 struct S3Credentials {
   std::string access_key_id;
   std::string secret_access_key;
   std::string session_token;  ///< Empty unless the credentials are temporary.
 };
 
-/// What a signature covers.
+/// The parts of a request that its signature covers.
 struct S3SignedParts {
   std::string_view method;
   std::string_view host;
-  std::string_view path;          ///< As sent.
-  std::string_view query;         ///< From CanonicalQuery().
-  std::string_view payload_hash;  ///< From Sha256Hex().
+  std::string_view path;          ///< The URL's path, exactly as it is sent.
+  std::string_view query;         ///< The result of CanonicalQuery().
+  std::string_view payload_hash;  ///< The Sha256Hex() of the body.
   std::string_view region;
   std::time_t time = 0;  ///< Seconds since 1970.
 };
 
 std::string Sha256Hex(ByteView data);
 
-/// "a=1&b=2", percent-encoded, to be both signed and sent. Requires: the names need no encoding.
+/// Returns a percent-encoded query such as "a=1&b=2", to be both signed and sent. Requires: the names need no encoding.
 std::string CanonicalQuery(const std::map<std::string, std::string>& parameters);
 
 /// The header lines ("name: value") that authenticate a request with AWS Signature Version 4, including "host".

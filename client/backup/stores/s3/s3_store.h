@@ -10,16 +10,17 @@
 
 namespace orrery::backup {
 
+/// Says where an S3 location is, and how to connect to it.
 struct S3StoreOptions {
   S3Address address;
   S3Credentials credentials;
-  std::string ca_file;  ///< Empty: the system's certificate authorities.
+  std::string ca_file;  ///< If empty, the system's certificate authorities are used.
   S3Patience patience;
 };
 
-/// Lists the location once, to find a wrong endpoint, bucket or key before any work starts. Blocks.
+/// Opens an S3 location. It lists it once, to detect a wrong endpoint, bucket or key before any work starts. Blocks.
 ///
-/// Errors, also of the store's calls: kNotFound for a missing bucket; kInvalidArgument for refused credentials, clock
+/// It and the store's calls fail with kNotFound for a missing bucket; kInvalidArgument for refused credentials, clock
 /// skew, a wrong region or an untrusted certificate; kNoSpace; kIoError for a malformed listing; kUnavailable when the
 /// attempts are used up, or kUnknownOutcome if a Put or Remove may have taken effect all the same.
 Result<std::unique_ptr<ObjectStore>> OpenS3Store(S3StoreOptions options);
