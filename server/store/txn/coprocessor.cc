@@ -6,7 +6,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
-#include "server/store/txn/txn_service.h"
+#include "server/store/txn/reads.h"
 #include "txn/coprocessor/analyze.h"
 #include "txn/coprocessor/checksum.h"
 #include "txn/coprocessor/dag.h"
@@ -42,7 +42,7 @@ Bytes SerializeByChunk(tipb::SelectResponse& answer) {
 }  // namespace
 
 /// The pairs of a request's ranges, as its transaction sees them. Ends at the first lock in the way.
-class TxnService::RegionPairs final : public cop::PairSource {
+class TxnReads::RegionPairs final : public cop::PairSource {
  public:
   struct Progress {
     Bytes last_row;  ///< The row key that was read last; empty: none.
@@ -53,10 +53,10 @@ class TxnService::RegionPairs final : public cop::PairSource {
   /// They outlive it.
   struct Parts {
     Runtime& runtime;
-    const Call& call;
+    const TxnCall& call;
     const RegionSnapshot& snapshot;
     const txn::ReadView& view;
-    const std::vector<Range>& ranges;
+    const std::vector<KeySpan>& ranges;
     kvrpcpb::LockInfo& lock;  ///< The one in the way.
     Progress& progress;
   };
@@ -104,7 +104,7 @@ class TxnService::RegionPairs final : public cop::PairSource {
  private:
   bool NextRange() {
     if (next_ == parts_.ranges.size()) return false;
-    const Range& range = parts_.ranges[reverse_ ? parts_.ranges.size() - 1 - next_ : next_];
+    const KeySpan& range = parts_.ranges[reverse_ ? parts_.ranges.size() - 1 - next_ : next_];
     ++next_;
     YieldAfterWork(kWorkOfOpeningRange);
     scan_.emplace(parts_.snapshot, parts_.view,
@@ -121,13 +121,13 @@ class TxnService::RegionPairs final : public cop::PairSource {
   std::optional<txn::MvccScan> scan_;
 };
 
-Result<std::vector<TxnService::Range>> TxnService::RangesOf(Call& call, const coprocessor::Request& request) {
+Result<std::vector<KeySpan>> TxnReads::RangesOf(TxnCall& call, const coprocessor::Request& request) {
   if (request.ranges().empty()) return Status(StatusCode::kInvalidArgument, "the request has no ranges");
-  std::vector<Range> ranges;
+  std::vector<KeySpan> ranges;
   for (const coprocessor::KeyRange& range : request.ranges()) {
     YieldAfterWork();
     if (range.start() >= range.end()) return Status(StatusCode::kInvalidArgument, "a range is empty or reversed");
-    Range rows{.begin = call.keys.Row(range.start()), .end = call.keys.Row(range.end())};
+    KeySpan rows{.begin = call.keys.Row(range.start()), .end = call.keys.Row(range.end())};
     if (ranges.empty() || rows.begin >= ranges.back().end) {
       ranges.push_back(std::move(rows));
       continue;
@@ -143,7 +143,7 @@ Result<std::vector<TxnService::Range>> TxnService::RangesOf(Call& call, const co
   return ranges;
 }
 
-Status TxnService::Compute(Call& call, const coprocessor::Request& request, coprocessor::Response& response) {
+Status TxnReads::Compute(TxnCall& call, const coprocessor::Request& request, coprocessor::Response& response) {
   google::protobuf::Arena arena;
   const tipb::DAGRequest* dag = nullptr;
   tipb::AnalyzeReq analysis;
@@ -157,7 +157,7 @@ Status TxnService::Compute(Call& call, const coprocessor::Request& request, copr
   } else if (!(analyzes ? analysis.ParseFromString(request.data()) : checksum.ParseFromString(request.data()))) {
     return Status(StatusCode::kInvalidArgument, "the data is malformed");
   }
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<Range> ranges, RangesOf(call, request));
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<KeySpan> ranges, RangesOf(call, request));
   const uint64_t fallback =
       dag != nullptr ? dag->start_ts_fallback() : std::max(analysis.start_ts_fallback(), checksum.start_ts_fallback());
   ORRERY_ASSIGN_OR_RETURN(const txn::ReadView view,
@@ -208,8 +208,8 @@ Status TxnService::Compute(Call& call, const coprocessor::Request& request, copr
   return status;
 }
 
-Status TxnService::ComputeDag(const tipb::DAGRequest& request, const cop::OpenPairs& open, uint64_t rows_max,
-                              coprocessor::Response& response) {
+Status TxnReads::ComputeDag(const tipb::DAGRequest& request, const cop::OpenPairs& open, uint64_t rows_max,
+                            coprocessor::Response& response) {
   const bool scarce = runtime_.probes.Buggify("server.txn.coprocessor_memory", 0.05);
   ORRERY_ASSIGN_OR_RETURN(tipb::SelectResponse answer,
                           cop::RunDag(request, open, scarce ? kScarceMemory : cop::kRequestMemoryMax, rows_max,
@@ -223,10 +223,10 @@ Status TxnService::ComputeDag(const tipb::DAGRequest& request, const cop::OpenPa
   return Status::Ok();
 }
 
-Status TxnService::ComputeAnalysis(const tipb::AnalyzeReq& request, const cop::OpenPairs& open,
-                                   coprocessor::Response& response) {
+Status TxnReads::ComputeAnalysis(const tipb::AnalyzeReq& request, const cop::OpenPairs& open,
+                                 coprocessor::Response& response) {
   ORRERY_ASSIGN_OR_RETURN(*response.mutable_data(),
-                          cop::Analyze(request, open, runtime_.random.Split("analyze").Split(++served_)));
+                          cop::Analyze(request, open, runtime_.random.Split("analyze").Split(++analyses_)));
   return Status::Ok();
 }
 

@@ -29,10 +29,10 @@ kvrpcpb::Action ActionOf(TransactionStatus::Action action) {
 
 }  // namespace
 
-Status TxnService::Commit(Call& call, const kvrpcpb::CommitRequest& request, kvrpcpb::CommitResponse& response) {
+Status TxnService::Commit(TxnCall& call, const kvrpcpb::CommitRequest& request, kvrpcpb::CommitResponse& response) {
   ORRERY_RETURN_IF_ERROR(CheckStart(call, request.start_version()));
   ORRERY_RETURN_IF_ERROR(CheckCommit(call, request.start_version(), request.commit_version()));
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<Bytes> rows, Rows(call, request.keys()));
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<Bytes> rows, call.Rows(request.keys()));
   ORRERY_RETURN_IF_ERROR(FindAddressed(store_, call.context).status());
   const txn::CommitTerms terms{.start = Timestamp(request.start_version()),
                                .commit = Timestamp(request.commit_version())};
@@ -43,10 +43,10 @@ Status TxnService::Commit(Call& call, const kvrpcpb::CommitRequest& request, kvr
   return Status::Ok();
 }
 
-Status TxnService::BatchRollback(Call& call, const kvrpcpb::BatchRollbackRequest& request,
+Status TxnService::BatchRollback(TxnCall& call, const kvrpcpb::BatchRollbackRequest& request,
                                  kvrpcpb::BatchRollbackResponse& response) {
   ORRERY_RETURN_IF_ERROR(CheckStart(call, request.start_version()));
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<Bytes> rows, Rows(call, request.keys()));
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<Bytes> rows, call.Rows(request.keys()));
   ORRERY_RETURN_IF_ERROR(FindAddressed(store_, call.context).status());
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Refusal> refusal,
                           commands_.RollBack(call.region(), Timestamp(request.start_version()), rows, call.deadline));
@@ -54,7 +54,7 @@ Status TxnService::BatchRollback(Call& call, const kvrpcpb::BatchRollbackRequest
   return Status::Ok();
 }
 
-Status TxnService::Cleanup(Call& call, const kvrpcpb::CleanupRequest& request, kvrpcpb::CleanupResponse& response) {
+Status TxnService::Cleanup(TxnCall& call, const kvrpcpb::CleanupRequest& request, kvrpcpb::CleanupResponse& response) {
   ORRERY_RETURN_IF_ERROR(CheckStart(call, request.start_version()));
   ORRERY_RETURN_IF_ERROR(CheckTxnKey(request.key()));
   ORRERY_RETURN_IF_ERROR(CheckGiven(call, request.current_ts(), "the current timestamp"));
@@ -72,7 +72,7 @@ Status TxnService::Cleanup(Call& call, const kvrpcpb::CleanupRequest& request, k
   return Status::Ok();
 }
 
-Status TxnService::CheckTxnStatus(Call& call, const kvrpcpb::CheckTxnStatusRequest& request,
+Status TxnService::CheckTxnStatus(TxnCall& call, const kvrpcpb::CheckTxnStatusRequest& request,
                                   kvrpcpb::CheckTxnStatusResponse& response) {
   ORRERY_RETURN_IF_ERROR(CheckStart(call, request.lock_ts()));
   ORRERY_RETURN_IF_ERROR(CheckTxnKey(request.primary_key()));
@@ -102,10 +102,10 @@ Status TxnService::CheckTxnStatus(Call& call, const kvrpcpb::CheckTxnStatusReque
   return Status::Ok();
 }
 
-Status TxnService::CheckSecondaryLocks(Call& call, const kvrpcpb::CheckSecondaryLocksRequest& request,
+Status TxnService::CheckSecondaryLocks(TxnCall& call, const kvrpcpb::CheckSecondaryLocksRequest& request,
                                        kvrpcpb::CheckSecondaryLocksResponse& response) {
   ORRERY_RETURN_IF_ERROR(CheckStart(call, request.start_version()));
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<Bytes> rows, Rows(call, request.keys()));
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<Bytes> rows, call.Rows(request.keys()));
   ORRERY_RETURN_IF_ERROR(FindAddressed(store_, call.context).status());
   ORRERY_ASSIGN_OR_RETURN(
       const txn::SecondariesStatus status,
@@ -115,7 +115,7 @@ Status TxnService::CheckSecondaryLocks(Call& call, const kvrpcpb::CheckSecondary
   return Status::Ok();
 }
 
-Status TxnService::ResolveLock(Call& call, const kvrpcpb::ResolveLockRequest& request,
+Status TxnService::ResolveLock(TxnCall& call, const kvrpcpb::ResolveLockRequest& request,
                                kvrpcpb::ResolveLockResponse& response) {
   txn::Fates fates;
   for (const kvrpcpb::TxnInfo& info : request.txn_infos()) fates[Timestamp(info.txn())] = Timestamp(info.status());
@@ -128,7 +128,7 @@ Status TxnService::ResolveLock(Call& call, const kvrpcpb::ResolveLockRequest& re
   }
   std::vector<Bytes> rows;
   if (!request.keys().empty()) {
-    ORRERY_ASSIGN_OR_RETURN(rows, Rows(call, request.keys()));
+    ORRERY_ASSIGN_OR_RETURN(rows, call.Rows(request.keys()));
   }
   ORRERY_RETURN_IF_ERROR(FindAddressed(store_, call.context).status());
   std::optional<Refusal> refusal;
@@ -142,14 +142,14 @@ Status TxnService::ResolveLock(Call& call, const kvrpcpb::ResolveLockRequest& re
 }
 
 /// All locks of these transactions in the region, in portions.
-Status TxnService::ResolveRegion(Call& call, const txn::Fates& fates, std::optional<Refusal>& refusal) {
+Status TxnService::ResolveRegion(TxnCall& call, const txn::Fates& fates, std::optional<Refusal>& refusal) {
   // Some API V2 clients name their keyspace only in key prefixes, and this request has no key.
   const bool any_keyspace = call.context.api_version() == kvrpcpb::APIVersion::V2 && call.context.keyspace_id() == 0;
   Bytes next;
   while (!refusal) {
     std::vector<Bytes> rows;
     {
-      ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, TakeSnapshot(call, txn::kNewest));
+      ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, reads_.TakeSnapshot(call, txn::kNewest));
       if (next.empty()) next = snapshot.region().begin;
       const std::unique_ptr<EngineIterator> row = snapshot.Scan(ColumnFamily::kLock, next, "");
       for (row->SeekToFirst(); row->Valid() && !kResolvedKeysMax.ReachedBy(rows.size()); row->Next()) {

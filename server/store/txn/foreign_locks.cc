@@ -13,14 +13,14 @@ std::shared_ptr<const Rights> TxnService::LimitsOf(const CallContext& call) cons
   return access_ == nullptr ? nullptr : access_->LimitsOf(call.caller);
 }
 
-bool TxnService::Call::MayWrite(ByteView row) const {
+bool TxnCall::MayWrite(ByteView row) const {
   if (limits == nullptr) return true;
   const Result<RowKeyParts> parts = ParseRowKey(row);
   return parts.ok() &&
          limits->AllowsKey({.kind = DataKind::kTransactional, .id = parts->keyspace.id}, parts->user_key, kMayWrite);
 }
 
-Result<std::optional<txn::Refusal>> TxnService::ResolveRows(const Call& call, const txn::Fates& fates,
+Result<std::optional<txn::Refusal>> TxnService::ResolveRows(const TxnCall& call, const txn::Fates& fates,
                                                             const std::vector<Bytes>& rows) {
   if (call.limits == nullptr) return commands_.Resolve(call.region(), fates, rows, call.deadline);
   std::vector<Bytes> writable;
@@ -36,12 +36,12 @@ Result<std::optional<txn::Refusal>> TxnService::ResolveRows(const Call& call, co
   return commands_.Resolve(call.region(), fates, writable, call.deadline);
 }
 
-Status TxnService::SettleForeignLock(const Call& call, const txn::Fates& transactions, const Bytes& row) {
+Status TxnService::SettleForeignLock(const TxnCall& call, const txn::Fates& transactions, const Bytes& row) {
   ORRERY_ASSIGN_OR_RETURN(const RowKeyParts parts, ParseRowKey(row));
   if (!call.limits->AllowsSome(DataKind::kTransactional, parts.keyspace.id, kMayRead | kMayWrite)) return Status::Ok();
   kvrpcpb::LockInfo lock;
   {
-    ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, TakeSnapshot(call, txn::kNewest));
+    ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, reads_.TakeSnapshot(call, txn::kNewest));
     if (!snapshot.region().Contains(row)) {
       return Status(StatusCode::kEpochNotMatch, ToString(snapshot.region()) + " does not hold all of the keys");
     }
@@ -58,7 +58,7 @@ Status TxnService::SettleForeignLock(const Call& call, const txn::Fates& transac
   return settled.ok() ? settled : Status(StatusCode::kBusy, "the lock's outcome is not known: " + settled.ToString());
 }
 
-Result<txn::Decided<txn::TransactionStatus>> TxnService::CheckStatusAs(const Call& call, txn::StatusTerms terms) {
+Result<txn::Decided<txn::TransactionStatus>> TxnService::CheckStatusAs(const TxnCall& call, txn::StatusTerms terms) {
   // Judged by its primary alone, an async commit that was acknowledged would be rolled back.
   if (terms.ignore_async_commit && !call.MayWrite(call.row_key)) {
     ORRERY_RETURN_IF_ERROR(SettleForeignLock(call, {{terms.start, Timestamp()}}, call.row_key));
@@ -67,7 +67,7 @@ Result<txn::Decided<txn::TransactionStatus>> TxnService::CheckStatusAs(const Cal
   return commands_.CheckStatus(call.region(), terms, call.row_key, call.deadline);
 }
 
-Status TxnService::CleanUpForeignLock(const Call& call, Timestamp start, kvrpcpb::CleanupResponse& response) {
+Status TxnService::CleanUpForeignLock(const TxnCall& call, Timestamp start, kvrpcpb::CleanupResponse& response) {
   // Without a current time no TTL has passed: only SettleForeignLock ends a transaction that holds the lock.
   ORRERY_ASSIGN_OR_RETURN(
       const txn::Decided<txn::TransactionStatus> decided,

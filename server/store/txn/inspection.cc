@@ -1,10 +1,8 @@
+#include "server/store/txn/inspection.h"
+
 #include <limits>
 
-#include "server/store/region_error.h"
-#include "server/store/txn/txn_service.h"
 #include "txn/mvcc/scan.h"
-
-// What is stored about transactions, for those who clean up or look for mistakes.
 
 namespace orrery {
 namespace {
@@ -90,18 +88,19 @@ Result<std::optional<Bytes>> FindKeyOf(const RegionSnapshot& snapshot, const Txn
 }  // namespace
 
 /// Locks of transactions that began at or before `max_version`.
-Status TxnService::ScanLock(Call& call, const kvrpcpb::ScanLockRequest& request, kvrpcpb::ScanLockResponse& response) {
+Status TxnInspection::ScanLock(TxnCall& call, const kvrpcpb::ScanLockRequest& request,
+                               kvrpcpb::ScanLockResponse& response) {
   if (!request.end_key().empty() && request.end_key() < request.start_key()) {
     return Status(StatusCode::kInvalidArgument, "the range ends before it begins");
   }
-  const Range range{.begin = call.keys.Row(request.start_key()), .end = call.keys.End(request.end_key())};
+  const KeySpan range{.begin = call.keys.Row(request.start_key()), .end = call.keys.End(request.end_key())};
   call.row_key = range.begin;
-  ORRERY_RETURN_IF_ERROR(CheckGiven(call, request.max_version(), "the maximum start timestamp"));
+  ORRERY_RETURN_IF_ERROR(given_.Check(Timestamp(request.max_version()), "the maximum start timestamp", call.deadline));
   if (range.begin == range.end) return Status::Ok();
   const Timestamp newest(request.max_version());
   // Locks have no old versions, so the safe point is not in the way: a client's own may be hours behind it.
-  ORRERY_RETURN_IF_ERROR(AwaitCommits(call, newest, {range}));
-  ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, Read(call, Timestamp(), range));
+  ORRERY_RETURN_IF_ERROR(reads_.AwaitCommits(call, newest, {range}));
+  ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, reads_.Read(call, Timestamp(), range));
   const uint32_t limit = request.limit() == 0 ? std::numeric_limits<uint32_t>::max() : request.limit();
   const std::unique_ptr<EngineIterator> row = snapshot.Scan(ColumnFamily::kLock, range.begin, range.end);
   for (row->SeekToFirst(); row->Valid() && static_cast<uint32_t>(response.locks_size()) < limit; row->Next()) {
@@ -116,17 +115,18 @@ Status TxnService::ScanLock(Call& call, const kvrpcpb::ScanLockRequest& request,
   return row->status();
 }
 
-Status TxnService::VersionsOfKey(Call& call, const kvrpcpb::MvccGetByKeyRequest& request,
-                                 kvrpcpb::MvccGetByKeyResponse& response) {
+Status TxnInspection::VersionsOfKey(TxnCall& call, const kvrpcpb::MvccGetByKeyRequest& request,
+                                    kvrpcpb::MvccGetByKeyResponse& response) {
   ORRERY_RETURN_IF_ERROR(CheckTxnKey(request.key()));
   call.row_key = call.keys.Row(request.key());
-  ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, Read(call, Timestamp(), std::vector<Bytes>{call.row_key}));
+  ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot,
+                          reads_.Read(call, Timestamp(), std::vector<Bytes>{call.row_key}));
   return TellAll(snapshot, call.row_key, call.keys, *response.mutable_info());
 }
 
-Status TxnService::VersionsOfStart(Call& call, const kvrpcpb::MvccGetByStartTsRequest& request,
-                                   kvrpcpb::MvccGetByStartTsResponse& response) {
-  ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, TakeSnapshot(call, txn::kNewest));
+Status TxnInspection::VersionsOfStart(TxnCall& call, const kvrpcpb::MvccGetByStartTsRequest& request,
+                                      kvrpcpb::MvccGetByStartTsResponse& response) {
+  ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, reads_.TakeSnapshot(call, txn::kNewest));
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> row_key,
                           FindKeyOf(snapshot, call.keys, Timestamp(request.start_ts())));
   if (!row_key) return Status::Ok();
@@ -134,33 +134,16 @@ Status TxnService::VersionsOfStart(Call& call, const kvrpcpb::MvccGetByStartTsRe
   return TellAll(snapshot, *row_key, call.keys, *response.mutable_info());
 }
 
-/// How far a follower must have applied before it may read as of `start_ts`: first the largest read timestamp, then the
-/// locks in memory, then the index. Asked by stores: the ranges are of row keys.
-Status TxnService::IndexToRead(Call& call, const kvrpcpb::ReadIndexRequest& request,
-                               kvrpcpb::ReadIndexResponse& response) {
-  const Timestamp at(request.start_ts());
-  ORRERY_RETURN_IF_ERROR(CheckGiven(call, request.start_ts(), "the version to read"));
-  std::vector<Range> ranges;
-  for (const kvrpcpb::KeyRange& asked : request.ranges()) {
-    ranges.push_back({.begin = asked.start_key(), .end = asked.end_key()});
-  }
-  ORRERY_RETURN_IF_ERROR(AwaitCommits(call, at, ranges));
-  ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, TakeSnapshot(call, at));
-  response.set_read_index(snapshot.applied().value());
-  if (Peer* const peer = store_.Find(call.region())) peer->AnnounceCommit();
-  return Status::Ok();
-}
-
 /// Any replica answers reads up to now, because it asks its leader.
-void TxnService::TellSafeTimestamp(const CallContext&, const kvrpcpb::StoreSafeTSRequest&,
-                                   Reply<kvrpcpb::StoreSafeTSResponse> reply) {
+void TxnInspection::TellSafeTimestamp(const CallContext&, const kvrpcpb::StoreSafeTSRequest&,
+                                      Reply<kvrpcpb::StoreSafeTSResponse> reply) {
   kvrpcpb::StoreSafeTSResponse response;
   response.set_safe_ts(MakeTimestamp(time_.ms(), 0).value());
   reply(response);
 }
 
-Status TxnService::LockWaitInfo(Call& call, const kvrpcpb::GetLockWaitInfoRequest&,
-                                kvrpcpb::GetLockWaitInfoResponse& response) {
+Status TxnInspection::LockWaitInfo(TxnCall& call, const kvrpcpb::GetLockWaitInfoRequest&,
+                                   kvrpcpb::GetLockWaitInfoResponse& response) {
   for (const txn::Refusal::Wait& wait : leaders_.lock_waits().All()) {
     if (!call.keys.Holds(wait.row_key)) continue;
     deadlock::WaitForEntry& entry = *response.add_entries();

@@ -1,13 +1,12 @@
+#include "server/store/txn/ranges.h"
+
 #include <algorithm>
 
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "server/store/region_error.h"
-#include "server/store/txn/txn_service.h"
 #include "txn/remove_rows.h"
-
-// Whole ranges that disappear with all their versions.
 
 namespace orrery {
 namespace {
@@ -24,7 +23,7 @@ Status CheckRange(const std::string& start, const std::string& end) {
 
 /// A portion that has begun may outlast `deadline`. Otherwise requests whose time is spent on reading remove nothing,
 /// however often they are repeated.
-Result<bool> TxnService::RemoveSomeRows(RegionId region, const Range& range, Deadline deadline) {
+Result<bool> RangeDeletion::RemoveSomeRows(RegionId region, const KeySpan& range, Deadline deadline) {
   const Instant now = runtime_.clock.Now();
   if (deadline.PassedAt(now)) return Status(StatusCode::kTimeout, "the range is not empty yet");
   return txn::RemoveSomeRows(leaders_, region, range.begin, range.end, serves_feeds_ && serves_feeds_(),
@@ -32,9 +31,10 @@ Result<bool> TxnService::RemoveSomeRows(RegionId region, const Range& range, Dea
 }
 
 /// In one region.
-Status TxnService::DeleteRange(Call& call, const kvrpcpb::DeleteRangeRequest& request, kvrpcpb::DeleteRangeResponse&) {
+Status RangeDeletion::DeleteRange(TxnCall& call, const kvrpcpb::DeleteRangeRequest& request,
+                                  kvrpcpb::DeleteRangeResponse&) {
   ORRERY_RETURN_IF_ERROR(CheckRange(request.start_key(), request.end_key()));
-  const Range range{.begin = call.keys.Row(request.start_key()), .end = call.keys.End(request.end_key())};
+  const KeySpan range{.begin = call.keys.Row(request.start_key()), .end = call.keys.End(request.end_key())};
   call.row_key = range.begin;
   ORRERY_RETURN_IF_ERROR(FindAddressed(store_, call.context).status());
   if (request.notify_only() || range.begin == range.end) return Status::Ok();
@@ -47,10 +47,10 @@ Status TxnService::DeleteRange(Call& call, const kvrpcpb::DeleteRangeRequest& re
 
 /// Clients ask every store. Each removes what it leads, and answers once its other replicas, too, hold nothing any
 /// more.
-Status TxnService::DestroyRange(Call& call, const kvrpcpb::UnsafeDestroyRangeRequest& request,
-                                kvrpcpb::UnsafeDestroyRangeResponse&) {
+Status RangeDeletion::DestroyRange(TxnCall& call, const kvrpcpb::UnsafeDestroyRangeRequest& request,
+                                   kvrpcpb::UnsafeDestroyRangeResponse&) {
   ORRERY_RETURN_IF_ERROR(CheckRange(request.start_key(), request.end_key()));
-  const Range range{.begin = call.keys.Row(request.start_key()), .end = call.keys.End(request.end_key())};
+  const KeySpan range{.begin = call.keys.Row(request.start_key()), .end = call.keys.End(request.end_key())};
   if (range.begin == range.end) return Status::Ok();
   while (!call.deadline.PassedAt(runtime_.clock.Now())) {
     bool empty = true;
@@ -65,7 +65,7 @@ Status TxnService::DestroyRange(Call& call, const kvrpcpb::UnsafeDestroyRangeReq
 }
 
 /// True: the local replica holds nothing of the range. Suspends.
-Result<bool> TxnService::DestroyHere(const Region& region, const Range& range, Deadline deadline) {
+Result<bool> RangeDeletion::DestroyHere(const Region& region, const KeySpan& range, Deadline deadline) {
   Peer* peer = store_.Find(region.id);
   if (peer == nullptr || !peer->initialised()) return true;
   if (!peer->is_leader()) {

@@ -1,3 +1,5 @@
+#include "server/store/txn/reads.h"
+
 #include "api/limits.h"
 #include "api/too_old.h"
 #include "raft/kv/data_machine.h"
@@ -9,11 +11,11 @@
 #include "runtime/fiber/overlap.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/stage_times.h"
+#include "runtime/process.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/store/region_error.h"
 #include "server/store/traffic/traffic.h"
-#include "server/store/txn/txn_service.h"
 #include "txn/mvcc/scan.h"
 
 // The transactional reads of a store: first the largest read timestamp, then the locks in memory, then the state.
@@ -79,8 +81,20 @@ bool HasNoCommitUnderWay(txn::LockTable& locks, ByteView begin, ByteView end, Ti
 
 }  // namespace
 
-Result<txn::ReadView> TxnService::ViewOf(const Call& call, uint64_t version) {
-  ORRERY_RETURN_IF_ERROR(CheckGiven(call, version, "the version to read"));
+TxnReads::TxnReads(Runtime& runtime, Store& store, txn::Leaders& leaders, txn::GivenTimestamps& given, Traffic& traffic,
+                   RpcClient* rpc, const RequestControls& controls, size_t read_bytes_max)
+    : runtime_(runtime),
+      store_(store),
+      leaders_(leaders),
+      lock_table_(leaders.lock_table()),
+      given_(given),
+      traffic_(traffic),
+      rpc_(rpc),
+      controls_(controls),
+      read_budget_(read_bytes_max, &runtime.process.memory()) {}
+
+Result<txn::ReadView> TxnReads::ViewOf(const TxnCall& call, uint64_t version) {
+  ORRERY_RETURN_IF_ERROR(given_.Check(Timestamp(version), "the version to read", call.deadline));
   txn::ReadView view{.at = Timestamp(version)};
   view.minds_locks = call.context.isolation_level() == kvrpcpb::IsolationLevel::SI;
   for (const uint64_t start : call.context.resolved_locks()) view.passed.insert(Timestamp(start));
@@ -88,8 +102,8 @@ Result<txn::ReadView> TxnService::ViewOf(const Call& call, uint64_t version) {
   return view;
 }
 
-Result<RegionSnapshot> TxnService::Read(const Call& call, Timestamp at, const std::vector<Bytes>& row_keys) {
-  std::vector<Range> ranges;
+Result<RegionSnapshot> TxnReads::Read(const TxnCall& call, Timestamp at, const std::vector<Bytes>& row_keys) {
+  std::vector<KeySpan> ranges;
   // A key that is locked in memory after this commits above the read. Only the leader knows the others.
   lock_table_.Raise(at);
   const bool may_follow = call.context.replica_read() || call.context.stale_read();
@@ -110,29 +124,20 @@ Result<RegionSnapshot> TxnService::Read(const Call& call, Timestamp at, const st
   return snapshot;
 }
 
-Result<RegionSnapshot> TxnService::Read(const Call& call, Timestamp at, const Range& range) {
+Result<RegionSnapshot> TxnReads::Read(const TxnCall& call, Timestamp at, const KeySpan& range) {
   ORRERY_ASSIGN_OR_RETURN(RegionSnapshot snapshot, Read(call, at, std::vector{range}));
   const Region& region = snapshot.region();
   if (!RangesOverlap(region.begin, region.end, range.begin, range.end)) return Moved(region);
   return snapshot;
 }
 
-Result<RegionSnapshot> TxnService::Read(const Call& call, Timestamp at, const std::vector<Range>& ranges) {
+Result<RegionSnapshot> TxnReads::Read(const TxnCall& call, Timestamp at, const std::vector<KeySpan>& ranges) {
   ORRERY_ASSIGN_OR_RETURN(RegionSnapshot snapshot, AwaitState(call, at, ranges));
-  for (const Range& range : ranges) ORRERY_RETURN_IF_ERROR(snapshot.CheckOpen(range.begin, range.end));
+  for (const KeySpan& range : ranges) ORRERY_RETURN_IF_ERROR(snapshot.CheckOpen(range.begin, range.end));
   return snapshot;
 }
 
-Result<RegionSnapshot> TxnService::ReadRange(const kvrpcpb::Context& context, Timestamp at, const KeySpan& range,
-                                             uint64_t job, Deadline deadline) {
-  const Call call{.context = context, .deadline = deadline, .keys = {}, .row_key = range.begin};
-  ORRERY_RETURN_IF_ERROR(CheckGiven(call, at.value(), "the version to read"));
-  ORRERY_ASSIGN_OR_RETURN(RegionSnapshot snapshot, AwaitState(call, at, {{.begin = range.begin, .end = range.end}}));
-  ORRERY_RETURN_IF_ERROR(snapshot.CheckOpen(range.begin, range.end, job));
-  return snapshot;
-}
-
-Result<RegionSnapshot> TxnService::AwaitState(const Call& call, Timestamp at, const std::vector<Range>& ranges) {
+Result<RegionSnapshot> TxnReads::AwaitState(const TxnCall& call, Timestamp at, const std::vector<KeySpan>& ranges) {
   if (call.context.replica_read() || call.context.stale_read()) {
     ORRERY_ASSIGN_OR_RETURN(const Peer* const peer, FindAddressed(store_, call.context));
     if (!peer->is_leader()) {
@@ -151,10 +156,10 @@ Result<RegionSnapshot> TxnService::AwaitState(const Call& call, Timestamp at, co
 
 /// Whoever commits at or before `at` without asking the placement driver is done when this returns, or knows of the
 /// read.
-Status TxnService::AwaitCommits(const Call& call, Timestamp at, const std::vector<Range>& ranges) {
+Status TxnReads::AwaitCommits(const TxnCall& call, Timestamp at, const std::vector<KeySpan>& ranges) {
   lock_table_.Raise(at);
   const ScopedStage stage("commit wait");
-  for (const Range& range : ranges) {
+  for (const KeySpan& range : ranges) {
     YieldAfterWork();
     if (lock_table_.AwaitFree(range.begin, range.end, at, call.deadline)) continue;
     return Status(StatusCode::kTimeout, "a key was being committed for too long");
@@ -163,7 +168,7 @@ Status TxnService::AwaitCommits(const Call& call, Timestamp at, const std::vecto
 }
 
 /// Asks the leader how far this replica has to be, and waits until it is. Any replica then answers as the leader would.
-Status TxnService::CatchUp(const Call& call, Timestamp at, const std::vector<Range>& ranges) {
+Status TxnReads::CatchUp(const TxnCall& call, Timestamp at, const std::vector<KeySpan>& ranges) {
   if (call.region() == kPdRegion) return Status(StatusCode::kInvalidArgument, "the region holds no data");
   ORRERY_ASSIGN_OR_RETURN(const Peer* peer, FindAddressed(store_, call.context));
   const StoreId leader = peer->Leader().store;
@@ -172,7 +177,7 @@ Status TxnService::CatchUp(const Call& call, Timestamp at, const std::vector<Ran
   request.mutable_context()->set_region_id(call.region().value());
   request.mutable_context()->mutable_region_epoch()->set_version(peer->region().epoch.version);
   request.set_start_ts(at.value());
-  for (const Range& range : ranges) {
+  for (const KeySpan& range : ranges) {
     YieldAfterWork();
     kvrpcpb::KeyRange& asked = *request.add_ranges();
     asked.set_start_key(range.begin);
@@ -192,8 +197,25 @@ Status TxnService::CatchUp(const Call& call, Timestamp at, const std::vector<Ran
   }
 }
 
+/// How far a follower must have applied before it may read as of `start_ts`: first the largest read timestamp, then the
+/// locks in memory, then the index. Asked by stores: the ranges are of row keys.
+Status TxnReads::IndexToRead(TxnCall& call, const kvrpcpb::ReadIndexRequest& request,
+                             kvrpcpb::ReadIndexResponse& response) {
+  const Timestamp at(request.start_ts());
+  ORRERY_RETURN_IF_ERROR(given_.Check(at, "the version to read", call.deadline));
+  std::vector<KeySpan> ranges;
+  for (const kvrpcpb::KeyRange& asked : request.ranges()) {
+    ranges.push_back({.begin = asked.start_key(), .end = asked.end_key()});
+  }
+  ORRERY_RETURN_IF_ERROR(AwaitCommits(call, at, ranges));
+  ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, TakeSnapshot(call, at));
+  response.set_read_index(snapshot.applied().value());
+  if (Peer* const peer = store_.Find(call.region())) peer->AnnounceCommit();
+  return Status::Ok();
+}
+
 /// kInvalidArgument where the snapshot may lack versions that were there at `at`.
-Result<RegionSnapshot> TxnService::Accept(const Call& call, Timestamp at, PresentState state) const {
+Result<RegionSnapshot> TxnReads::Accept(const TxnCall& call, Timestamp at, PresentState state) const {
   const Region& region = state.snapshot.region();
   const uint64_t version = call.context.region_epoch().version();
   if (version != 0 && version != region.epoch.version) return Moved(region);
@@ -202,7 +224,7 @@ Result<RegionSnapshot> TxnService::Accept(const Call& call, Timestamp at, Presen
 }
 
 /// Of this replica as it is. Requires: it was just seen to be far enough.
-Result<RegionSnapshot> TxnService::TakePresent(const Call& call, Timestamp at) {
+Result<RegionSnapshot> TxnReads::TakePresent(const TxnCall& call, Timestamp at) {
   ORRERY_ASSIGN_OR_RETURN(Peer* const peer, FindAddressed(store_, call.context));
   // Its rows may be being replaced, by its own snapshot or by that of the region that has absorbed it.
   if (peer->installing() || peer->frozen()) return peer->NotLeader();
@@ -214,7 +236,7 @@ Result<RegionSnapshot> TxnService::TakePresent(const Call& call, Timestamp at) {
 #ifndef __clang__
 #pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
 #endif
-Result<RegionSnapshot> TxnService::TakeSnapshot(const Call& call, Timestamp at) {
+Result<RegionSnapshot> TxnReads::TakeSnapshot(const TxnCall& call, Timestamp at) {
   if (call.region() == kPdRegion) return Status(StatusCode::kInvalidArgument, "the region holds no data");
   ORRERY_ASSIGN_OR_RETURN(Peer* const peer, FindAddressed(store_, call.context));
   Promise<PresentState> promise;
@@ -233,7 +255,7 @@ Result<RegionSnapshot> TxnService::TakeSnapshot(const Call& call, Timestamp at) 
 #pragma GCC diagnostic pop
 
 /// Keeps the order of Get: timestamp, locks in memory, state. Whatever is unusual is left to Get.
-bool TxnService::TryGet(const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse& response) {
+bool TxnReads::TryGet(const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse& response) {
   const kvrpcpb::Context& context = request.context();
   const Timestamp at(request.version());
   if (context.isolation_level() != kvrpcpb::SI || !CheckTxnKey(request.key()).ok()) return false;
@@ -258,13 +280,13 @@ bool TxnService::TryGet(const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse
   return true;
 }
 
-Status TxnService::Get(Call& call, const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse& response) {
+Status TxnReads::Get(TxnCall& call, const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse& response) {
   ORRERY_RETURN_IF_ERROR(CheckTxnKey(request.key()));
   call.row_key = call.keys.Row(request.key());
   ORRERY_ASSIGN_OR_RETURN(txn::ReadView view, ViewOf(call, request.version()));
   if (request.need_commit_ts()) WantCommits(view);
   const ByteView row_key = call.row_key;
-  ORRERY_RETURN_IF_ERROR(Admit(call, Access::kRead, std::span(&row_key, 1)));
+  ORRERY_RETURN_IF_ERROR(call.Admit(store_, traffic_, Access::kRead, std::span(&row_key, 1)));
   ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, Read(call, view.at, std::vector<Bytes>{call.row_key}));
   ReadBudget::Ticket ticket(read_budget_, call.deadline);
   ORRERY_RETURN_IF_ERROR(ticket.Begin());
@@ -275,11 +297,12 @@ Status TxnService::Get(Call& call, const kvrpcpb::GetRequest& request, kvrpcpb::
   return Status::Ok();
 }
 
-Status TxnService::BatchGet(Call& call, const kvrpcpb::BatchGetRequest& request, kvrpcpb::BatchGetResponse& response) {
-  ORRERY_ASSIGN_OR_RETURN(std::vector<Bytes> row_keys, Rows(call, request.keys()));
+Status TxnReads::BatchGet(TxnCall& call, const kvrpcpb::BatchGetRequest& request, kvrpcpb::BatchGetResponse& response) {
+  ORRERY_ASSIGN_OR_RETURN(std::vector<Bytes> row_keys, call.Rows(request.keys()));
   ORRERY_ASSIGN_OR_RETURN(txn::ReadView view, ViewOf(call, request.version()));
   if (request.need_commit_ts()) WantCommits(view);
-  ORRERY_RETURN_IF_ERROR(Admit(call, Access::kRead, std::vector<ByteView>(row_keys.begin(), row_keys.end())));
+  ORRERY_RETURN_IF_ERROR(
+      call.Admit(store_, traffic_, Access::kRead, std::vector<ByteView>(row_keys.begin(), row_keys.end())));
   ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, Read(call, view.at, row_keys));
   ReadBudget::Ticket ticket(read_budget_, call.deadline);
   ORRERY_RETURN_IF_ERROR(ticket.Begin());
@@ -327,11 +350,11 @@ Status TxnService::BatchGet(Call& call, const kvrpcpb::BatchGetRequest& request,
   return Status::Ok();
 }
 
-Status TxnService::Scan(Call& call, const kvrpcpb::ScanRequest& request, kvrpcpb::ScanResponse& response) {
+Status TxnReads::Scan(TxnCall& call, const kvrpcpb::ScanRequest& request, kvrpcpb::ScanResponse& response) {
   const std::string& low = request.reverse() ? request.end_key() : request.start_key();
   const std::string& high = request.reverse() ? request.start_key() : request.end_key();
   if (!high.empty() && high < low) return Status(StatusCode::kInvalidArgument, "the range ends before it begins");
-  const Range range{.begin = call.keys.Row(low), .end = call.keys.End(high)};
+  const KeySpan range{.begin = call.keys.Row(low), .end = call.keys.End(high)};
   call.row_key = range.begin;
   ORRERY_ASSIGN_OR_RETURN(const txn::ReadView view, ViewOf(call, request.version()));
   if (range.begin == range.end || request.limit() == 0) return Status::Ok();

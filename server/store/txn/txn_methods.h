@@ -5,7 +5,7 @@
 ///
 ///   1. the name of the public function, which also names the method in gRPC, in fibers and in the slow log;
 ///   2. its StoreMethod;
-///   3. the private function of TxnService that handles it;
+///   3. the function that handles it, of TxnService or of one of its parts;
 ///   4. the type of the request;
 ///   5. the type of the response;
 ///   6. for a BATCHED method, its field in the requests and responses of tikvpb.Tikv/BatchCommands.
@@ -13,38 +13,41 @@
 /// A new method needs a row here, its handler, a number and a name in api/methods.h, and an access rule in
 /// server/store/access/method_rules.cc. A name without a rule does not compile, and a number without a name fails an
 /// assertion when a store starts.
-#define ORRERY_TXN_METHODS(BATCHED, UNBATCHED)                                                                        \
-  BATCHED(KvGet, kKvGet, GetSoon, kvrpcpb::GetRequest, kvrpcpb::GetResponse, get)                                     \
-  BATCHED(KvBatchGet, kKvBatchGet, BatchGet, kvrpcpb::BatchGetRequest, kvrpcpb::BatchGetResponse, batch_get)          \
-  BATCHED(KvScan, kKvScan, Scan, kvrpcpb::ScanRequest, kvrpcpb::ScanResponse, scan)                                   \
-  BATCHED(KvPrewrite, kKvPrewrite, Prewrite, kvrpcpb::PrewriteRequest, kvrpcpb::PrewriteResponse, prewrite)           \
-  BATCHED(KvCommit, kKvCommit, Commit, kvrpcpb::CommitRequest, kvrpcpb::CommitResponse, commit)                       \
-  BATCHED(KvPessimisticLock, kKvPessimisticLock, PessimisticLock, kvrpcpb::PessimisticLockRequest,                    \
-          kvrpcpb::PessimisticLockResponse, pessimistic_lock)                                                         \
-  BATCHED(KvPessimisticRollback, kKvPessimisticRollback, PessimisticRollback, kvrpcpb::PessimisticRollbackRequest,    \
-          kvrpcpb::PessimisticRollbackResponse, pessimistic_rollback)                                                 \
-  BATCHED(KvTxnHeartBeat, kKvTxnHeartBeat, TxnHeartBeat, kvrpcpb::TxnHeartBeatRequest, kvrpcpb::TxnHeartBeatResponse, \
-          txn_heart_beat)                                                                                             \
-  BATCHED(KvCleanup, kKvCleanup, Cleanup, kvrpcpb::CleanupRequest, kvrpcpb::CleanupResponse, cleanup)                 \
-  BATCHED(KvBatchRollback, kKvBatchRollback, BatchRollback, kvrpcpb::BatchRollbackRequest,                            \
-          kvrpcpb::BatchRollbackResponse, batch_rollback)                                                             \
-  BATCHED(KvCheckTxnStatus, kKvCheckTxnStatus, CheckTxnStatus, kvrpcpb::CheckTxnStatusRequest,                        \
-          kvrpcpb::CheckTxnStatusResponse, check_txn_status)                                                          \
-  BATCHED(KvCheckSecondaryLocks, kKvCheckSecondaryLocks, CheckSecondaryLocks, kvrpcpb::CheckSecondaryLocksRequest,    \
-          kvrpcpb::CheckSecondaryLocksResponse, check_secondary_locks)                                                \
-  BATCHED(KvScanLock, kKvScanLock, ScanLock, kvrpcpb::ScanLockRequest, kvrpcpb::ScanLockResponse, scan_lock)          \
-  BATCHED(KvResolveLock, kKvResolveLock, ResolveLock, kvrpcpb::ResolveLockRequest, kvrpcpb::ResolveLockResponse,      \
-          resolve_lock)                                                                                               \
-  BATCHED(KvDeleteRange, kKvDeleteRange, DeleteRange, kvrpcpb::DeleteRangeRequest, kvrpcpb::DeleteRangeResponse,      \
-          delete_range)                                                                                               \
-  UNBATCHED(UnsafeDestroyRange, kUnsafeDestroyRange, DestroyRange, kvrpcpb::UnsafeDestroyRangeRequest,                \
-            kvrpcpb::UnsafeDestroyRangeResponse)                                                                      \
-  UNBATCHED(MvccGetByKey, kMvccGetByKey, VersionsOfKey, kvrpcpb::MvccGetByKeyRequest, kvrpcpb::MvccGetByKeyResponse)  \
-  UNBATCHED(MvccGetByStartTs, kMvccGetByStartTs, VersionsOfStart, kvrpcpb::MvccGetByStartTsRequest,                   \
-            kvrpcpb::MvccGetByStartTsResponse)                                                                        \
-  UNBATCHED(ReadIndex, kReadIndex, IndexToRead, kvrpcpb::ReadIndexRequest, kvrpcpb::ReadIndexResponse)                \
-  UNBATCHED(GetLockWaitInfo, kGetLockWaitInfo, LockWaitInfo, kvrpcpb::GetLockWaitInfoRequest,                         \
-            kvrpcpb::GetLockWaitInfoResponse)                                                                         \
-  UNBATCHED(GetStoreSafeTS, kGetStoreSafeTs, TellSafeTimestamp, kvrpcpb::StoreSafeTSRequest,                          \
-            kvrpcpb::StoreSafeTSResponse)                                                                             \
-  BATCHED(Coprocessor, kCoprocessor, Compute, coprocessor::Request, coprocessor::Response, coprocessor)
+#define ORRERY_TXN_METHODS(BATCHED, UNBATCHED)                                                                         \
+  BATCHED(KvGet, kKvGet, TxnService::GetSoon, kvrpcpb::GetRequest, kvrpcpb::GetResponse, get)                          \
+  BATCHED(KvBatchGet, kKvBatchGet, TxnReads::BatchGet, kvrpcpb::BatchGetRequest, kvrpcpb::BatchGetResponse, batch_get) \
+  BATCHED(KvScan, kKvScan, TxnReads::Scan, kvrpcpb::ScanRequest, kvrpcpb::ScanResponse, scan)                          \
+  BATCHED(KvPrewrite, kKvPrewrite, TxnService::Prewrite, kvrpcpb::PrewriteRequest, kvrpcpb::PrewriteResponse,          \
+          prewrite)                                                                                                    \
+  BATCHED(KvCommit, kKvCommit, TxnService::Commit, kvrpcpb::CommitRequest, kvrpcpb::CommitResponse, commit)            \
+  BATCHED(KvPessimisticLock, kKvPessimisticLock, TxnService::PessimisticLock, kvrpcpb::PessimisticLockRequest,         \
+          kvrpcpb::PessimisticLockResponse, pessimistic_lock)                                                          \
+  BATCHED(KvPessimisticRollback, kKvPessimisticRollback, TxnService::PessimisticRollback,                              \
+          kvrpcpb::PessimisticRollbackRequest, kvrpcpb::PessimisticRollbackResponse, pessimistic_rollback)             \
+  BATCHED(KvTxnHeartBeat, kKvTxnHeartBeat, TxnService::TxnHeartBeat, kvrpcpb::TxnHeartBeatRequest,                     \
+          kvrpcpb::TxnHeartBeatResponse, txn_heart_beat)                                                               \
+  BATCHED(KvCleanup, kKvCleanup, TxnService::Cleanup, kvrpcpb::CleanupRequest, kvrpcpb::CleanupResponse, cleanup)      \
+  BATCHED(KvBatchRollback, kKvBatchRollback, TxnService::BatchRollback, kvrpcpb::BatchRollbackRequest,                 \
+          kvrpcpb::BatchRollbackResponse, batch_rollback)                                                              \
+  BATCHED(KvCheckTxnStatus, kKvCheckTxnStatus, TxnService::CheckTxnStatus, kvrpcpb::CheckTxnStatusRequest,             \
+          kvrpcpb::CheckTxnStatusResponse, check_txn_status)                                                           \
+  BATCHED(KvCheckSecondaryLocks, kKvCheckSecondaryLocks, TxnService::CheckSecondaryLocks,                              \
+          kvrpcpb::CheckSecondaryLocksRequest, kvrpcpb::CheckSecondaryLocksResponse, check_secondary_locks)            \
+  BATCHED(KvScanLock, kKvScanLock, TxnInspection::ScanLock, kvrpcpb::ScanLockRequest, kvrpcpb::ScanLockResponse,       \
+          scan_lock)                                                                                                   \
+  BATCHED(KvResolveLock, kKvResolveLock, TxnService::ResolveLock, kvrpcpb::ResolveLockRequest,                         \
+          kvrpcpb::ResolveLockResponse, resolve_lock)                                                                  \
+  BATCHED(KvDeleteRange, kKvDeleteRange, RangeDeletion::DeleteRange, kvrpcpb::DeleteRangeRequest,                      \
+          kvrpcpb::DeleteRangeResponse, delete_range)                                                                  \
+  UNBATCHED(UnsafeDestroyRange, kUnsafeDestroyRange, RangeDeletion::DestroyRange, kvrpcpb::UnsafeDestroyRangeRequest,  \
+            kvrpcpb::UnsafeDestroyRangeResponse)                                                                       \
+  UNBATCHED(MvccGetByKey, kMvccGetByKey, TxnInspection::VersionsOfKey, kvrpcpb::MvccGetByKeyRequest,                   \
+            kvrpcpb::MvccGetByKeyResponse)                                                                             \
+  UNBATCHED(MvccGetByStartTs, kMvccGetByStartTs, TxnInspection::VersionsOfStart, kvrpcpb::MvccGetByStartTsRequest,     \
+            kvrpcpb::MvccGetByStartTsResponse)                                                                         \
+  UNBATCHED(ReadIndex, kReadIndex, TxnReads::IndexToRead, kvrpcpb::ReadIndexRequest, kvrpcpb::ReadIndexResponse)       \
+  UNBATCHED(GetLockWaitInfo, kGetLockWaitInfo, TxnInspection::LockWaitInfo, kvrpcpb::GetLockWaitInfoRequest,           \
+            kvrpcpb::GetLockWaitInfoResponse)                                                                          \
+  UNBATCHED(GetStoreSafeTS, kGetStoreSafeTs, TxnInspection::TellSafeTimestamp, kvrpcpb::StoreSafeTSRequest,            \
+            kvrpcpb::StoreSafeTSResponse)                                                                              \
+  BATCHED(Coprocessor, kCoprocessor, TxnReads::Compute, coprocessor::Request, coprocessor::Response, coprocessor)

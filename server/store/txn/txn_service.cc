@@ -43,22 +43,20 @@ TxnService::TxnService(const Parts& parts)
     : runtime_(parts.runtime),
       access_(parts.access),
       settle_lock_(parts.settle_lock),
-      serves_feeds_(parts.serves_feeds),
       store_(parts.store),
-      time_(parts.time),
       traffic_(parts.traffic),
       controls_(parts.controls),
-      rpc_(parts.rpc),
       leaders_(parts.leaders),
-      lock_table_(parts.leaders.lock_table()),
       deadlocks_(parts.runtime, parts.waits),
       commands_(parts.runtime, parts.leaders, deadlocks_),
       given_(parts.runtime, parts.time, parts.get_timestamp),
-      read_budget_(parts.read_bytes_max, &parts.runtime.process.memory()),
+      reads_(runtime_, store_, leaders_, given_, traffic_, parts.rpc, controls_, parts.read_bytes_max),
+      inspection_(reads_, leaders_, given_, parts.time),
+      deletion_(runtime_, store_, leaders_, parts.serves_feeds),
       requests_(parts.runtime.domain, "transactional requests", parts.requests_max) {}
 
-template <class Argument, class Request, class Response>
-void TxnService::Serve(const char* name, Handler<Argument, Response> handler, const CallContext& call,
+template <class Part, class Argument, class Request, class Response>
+void TxnService::Serve(const char* name, Handler<Part, Argument, Response> handler, const CallContext& call,
                        const Request& request, Reply<Response> reply) {
   struct Work {
     Request request;
@@ -74,16 +72,16 @@ void TxnService::Serve(const char* name, Handler<Argument, Response> handler, co
   auto work = std::make_shared<Work>(Work{.request = request, .reply = std::move(reply), .limits = LimitsOf(call)});
   const bool spawned = requests_.TrySpawn(FiberName(name, ++served_), [this, name, handler, deadline, work] {
     const StageTimes stages(runtime_.scheduler);
-    Call at_work{.context = work->request.context(),
-                 .deadline = deadline,
-                 .keys = TxnKeys::Of(work->request.context()),
-                 .row_key = {},
-                 .limits = std::move(work->limits)};
+    TxnCall at_work{.context = work->request.context(),
+                    .deadline = deadline,
+                    .keys = TxnKeys::Of(work->request.context()),
+                    .row_key = {},
+                    .limits = std::move(work->limits)};
     Response response;
     Status status = CheckIsolationLevel(work->request);
     const uint64_t kind = Hash64(name);
     if (status.ok()) status = kRequestErrors.Draw(kind);
-    if (status.ok()) status = (this->*handler)(at_work, work->request, response);
+    if (status.ok()) status = (part<Part>().*handler)(at_work, work->request, response);
     if (status.ok()) status = kRequestOutcomeErrors.Draw(kind);
     if (!status.ok()) Refuse(at_work, std::move(status), response);
     if (controls_.slow_log.IsSlow(stages.total())) {
@@ -101,7 +99,7 @@ void TxnService::Serve(const char* name, Handler<Argument, Response> handler, co
 }
 
 template <class Response>
-void TxnService::Refuse(const Call& call, Status status, Response& response) {
+void TxnService::Refuse(const TxnCall& call, Status status, Response& response) {
   response.Clear();
   if (status.code() == StatusCode::kInvalidArgument) return TellBadRequest(std::string(status.message()), response);
   errorpb::Error& error = *response.mutable_region_error();
@@ -122,14 +120,13 @@ void TxnService::Refuse(const Call& call, Status status, Response& response) {
   traffic_.Explain(call.row_key, error);
 }
 
-Status TxnService::Admit(Call& call, Access access, std::span<const ByteView> row_keys) {
-  const Peer* const peer = store_.Find(call.region());
-  const bool serves = peer != nullptr && (peer->is_leader() || call.context.replica_read());
-  if (!serves) return Status::Ok();
-  return traffic_.Admit(call.region(), access, row_keys, call.row_key);
+Status TxnCall::Admit(Store& store, Traffic& traffic, Access access, std::span<const ByteView> row_keys) {
+  const Peer* const peer = store.Find(region());
+  const bool serves = peer != nullptr && (peer->is_leader() || context.replica_read());
+  return serves ? traffic.Admit(region(), access, row_keys, row_key) : Status::Ok();
 }
 
-Result<Admission::Ticket> TxnService::AdmitBytes(const Call& call, const std::vector<txn::KeyMutation>& mutations) {
+Result<Admission::Ticket> TxnService::AdmitBytes(const TxnCall& call, const std::vector<txn::KeyMutation>& mutations) {
   const Peer* const peer = store_.Find(call.region());
   if (peer == nullptr || !peer->is_leader()) return Admission::Ticket();
   size_t bytes = 0;
@@ -143,6 +140,15 @@ Result<Admission::Ticket> TxnService::AdmitBytes(const Call& call, const std::ve
   return controls_.admission.Admit(call.region(), bytes);
 }
 
+Result<RegionSnapshot> TxnService::ReadRange(const kvrpcpb::Context& context, Timestamp at, const KeySpan& range,
+                                             uint64_t job, Deadline deadline) {
+  const TxnCall call{.context = context, .deadline = deadline, .keys = {}, .row_key = range.begin};
+  ORRERY_RETURN_IF_ERROR(CheckGiven(call, at.value(), "the version to read"));
+  ORRERY_ASSIGN_OR_RETURN(RegionSnapshot snapshot, reads_.AwaitState(call, at, {range}));
+  ORRERY_RETURN_IF_ERROR(snapshot.CheckOpen(range.begin, range.end, job));
+  return snapshot;
+}
+
 void TxnService::RegisterAt(RpcServer& server) {
 #define ORRERY_REGISTER_METHOD(name, number, ...) ServeOverRpc(server, StoreMethod::number, *this, &TxnService::name);
   ORRERY_TXN_METHODS(ORRERY_REGISTER_METHOD, ORRERY_REGISTER_METHOD)
@@ -151,15 +157,15 @@ void TxnService::RegisterAt(RpcServer& server) {
 
 void TxnService::GetSoon(const CallContext& call, const kvrpcpb::GetRequest& request,
                          Reply<kvrpcpb::GetResponse> reply) {
-  if (kvrpcpb::GetResponse response; TryGet(request, response)) {
+  if (kvrpcpb::GetResponse response; reads_.TryGet(request, response)) {
     return Observed(controls_.observer, "KvGet", request, std::move(reply))(std::move(response));
   }
-  Serve("KvGet", &TxnService::Get, call, request, std::move(reply));
+  Serve("KvGet", &TxnReads::Get, call, request, std::move(reply));
 }
 
 #define ORRERY_DEFINE_METHOD(name, number, handler, Request, Response, ...)                       \
   void TxnService::name(const CallContext& call, const Request& request, Reply<Response> reply) { \
-    Serve(#name, &TxnService::handler, call, request, std::move(reply));                          \
+    Serve(#name, &handler, call, request, std::move(reply));                                      \
   }
 ORRERY_TXN_METHODS(ORRERY_DEFINE_METHOD, ORRERY_DEFINE_METHOD)
 #undef ORRERY_DEFINE_METHOD

@@ -197,42 +197,42 @@ Result<std::vector<Bytes>> PessimisticLocksOf(Timestamp start, Timestamp for_upd
 
 }  // namespace
 
-Status TxnService::CheckGiven(const Call& call, uint64_t timestamp, const char* what) {
+Status TxnService::CheckGiven(const TxnCall& call, uint64_t timestamp, const char* what) {
   return given_.Check(Timestamp(timestamp), what, call.deadline);
 }
 
-Result<std::vector<Bytes>> TxnService::Rows(Call& call, const google::protobuf::RepeatedPtrField<std::string>& keys) {
-  if (keys.empty()) return Invalid("the request has no keys");
+Result<std::vector<Bytes>> TxnCall::Rows(const google::protobuf::RepeatedPtrField<std::string>& named) {
+  if (named.empty()) return Invalid("the request has no keys");
   std::vector<Bytes> rows;
   std::set<ByteView> seen;
-  rows.reserve(static_cast<size_t>(keys.size()));
-  for (const std::string& key : keys) {
+  rows.reserve(static_cast<size_t>(named.size()));
+  for (const std::string& key : named) {
     YieldAfterWork(2);
     ORRERY_RETURN_IF_ERROR(CheckTxnKey(key));
-    if (seen.insert(key).second) rows.push_back(call.keys.Row(key));
+    if (seen.insert(key).second) rows.push_back(keys.Row(key));
   }
   ClearInSlices(seen);
-  call.row_key = rows.front();
+  row_key = rows.front();
   return rows;
 }
 
-Status TxnService::CheckBelowMaximum(const Call& call, uint64_t timestamp, const char* what) {
+Status TxnService::CheckBelowMaximum(const TxnCall& call, uint64_t timestamp, const char* what) {
   if (Timestamp(timestamp) == txn::kNewest)
     return Invalid(std::string(what) + " is the maximum value, which only reads may use");
   return CheckGiven(call, timestamp, what);
 }
 
-Status TxnService::CheckStart(const Call& call, uint64_t start) {
+Status TxnService::CheckStart(const TxnCall& call, uint64_t start) {
   if (start == 0) return Invalid("the transaction has no start timestamp");
   return CheckBelowMaximum(call, start, "the start timestamp");
 }
 
-Status TxnService::CheckCommit(const Call& call, uint64_t start, uint64_t commit) {
+Status TxnService::CheckCommit(const TxnCall& call, uint64_t start, uint64_t commit) {
   if (commit <= start) return Invalid("the commit timestamp is not after the start");
   return CheckBelowMaximum(call, commit, "the commit timestamp");
 }
 
-Status TxnService::Prewrite(Call& call, kvrpcpb::PrewriteRequest& request, kvrpcpb::PrewriteResponse& response) {
+Status TxnService::Prewrite(TxnCall& call, kvrpcpb::PrewriteRequest& request, kvrpcpb::PrewriteResponse& response) {
   ORRERY_RETURN_IF_ERROR(CheckStart(call, request.start_version()));
   ORRERY_RETURN_IF_ERROR(CheckTxnKey(request.primary_lock()));
   ORRERY_RETURN_IF_ERROR(CheckBelowMaximum(call, request.for_update_ts(), "the for-update timestamp"));
@@ -247,7 +247,7 @@ Status TxnService::Prewrite(Call& call, kvrpcpb::PrewriteRequest& request, kvrpc
   if (request.for_update_ts() == 0) {
     std::vector<ByteView> row_keys;
     for (const KeyMutation& mutation : mutations) row_keys.push_back(mutation.row_key);
-    ORRERY_RETURN_IF_ERROR(Admit(call, Access::kWrite, row_keys));
+    ORRERY_RETURN_IF_ERROR(call.Admit(store_, traffic_, Access::kWrite, row_keys));
   }
   ORRERY_ASSIGN_OR_RETURN([[maybe_unused]] const Admission::Ticket ticket, AdmitBytes(call, mutations));
   ORRERY_ASSIGN_OR_RETURN(const txn::PrewriteAnswer answer,
@@ -285,7 +285,7 @@ Status TxnService::CommitLocally(RegionId region, const PrewriteTerms& terms, st
   return leaders_.IsVisible(answer.one_phase_commit) ? Status::Ok() : given_.AwaitVisible(answer.one_phase_commit);
 }
 
-Status TxnService::PessimisticLock(Call& call, const kvrpcpb::PessimisticLockRequest& request,
+Status TxnService::PessimisticLock(TxnCall& call, const kvrpcpb::PessimisticLockRequest& request,
                                    kvrpcpb::PessimisticLockResponse& response) {
   ORRERY_RETURN_IF_ERROR(CheckStart(call, request.start_version()));
   ORRERY_RETURN_IF_ERROR(CheckTxnKey(request.primary_lock()));
@@ -297,7 +297,7 @@ Status TxnService::PessimisticLock(Call& call, const kvrpcpb::PessimisticLockReq
   ORRERY_RETURN_IF_ERROR(FindAddressed(store_, call.context).status());
   std::vector<ByteView> row_keys;
   for (const auto& key : wanted.keys) row_keys.push_back(key.row_key);
-  ORRERY_RETURN_IF_ERROR(Admit(call, Access::kWrite, row_keys));
+  ORRERY_RETURN_IF_ERROR(call.Admit(store_, traffic_, Access::kWrite, row_keys));
   ORRERY_ASSIGN_OR_RETURN(const txn::LockAnswer answer, commands_.Lock(call.region(), wanted, call.deadline));
   if (answer.refusal) *response.add_errors() = ToProto(*answer.refusal, call.keys);
   if (wanted.terms.despite_conflict) {
@@ -311,14 +311,14 @@ Status TxnService::PessimisticLock(Call& call, const kvrpcpb::PessimisticLockReq
   return Status::Ok();
 }
 
-Status TxnService::PessimisticRollback(Call& call, const kvrpcpb::PessimisticRollbackRequest& request,
+Status TxnService::PessimisticRollback(TxnCall& call, const kvrpcpb::PessimisticRollbackRequest& request,
                                        kvrpcpb::PessimisticRollbackResponse&) {
   ORRERY_RETURN_IF_ERROR(CheckStart(call, request.start_version()));
   const Timestamp start(request.start_version());
   const Timestamp for_update(request.for_update_ts());
   std::vector<Bytes> rows;
   if (!request.keys().empty()) {
-    ORRERY_ASSIGN_OR_RETURN(rows, Rows(call, request.keys()));
+    ORRERY_ASSIGN_OR_RETURN(rows, call.Rows(request.keys()));
   }
   ORRERY_RETURN_IF_ERROR(FindAddressed(store_, call.context).status());
   if (!rows.empty()) return commands_.Unlock(call.region(), start, for_update, rows, call.deadline);
@@ -326,7 +326,7 @@ Status TxnService::PessimisticRollback(Call& call, const kvrpcpb::PessimisticRol
   Bytes next;
   while (true) {
     {
-      ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, TakeSnapshot(call, txn::kNewest));
+      ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, reads_.TakeSnapshot(call, txn::kNewest));
       ORRERY_ASSIGN_OR_RETURN(rows, PessimisticLocksOf(start, for_update, snapshot, next));
     }
     if (rows.empty()) return Status::Ok();
@@ -337,7 +337,7 @@ Status TxnService::PessimisticRollback(Call& call, const kvrpcpb::PessimisticRol
   }
 }
 
-Status TxnService::TxnHeartBeat(Call& call, const kvrpcpb::TxnHeartBeatRequest& request,
+Status TxnService::TxnHeartBeat(TxnCall& call, const kvrpcpb::TxnHeartBeatRequest& request,
                                 kvrpcpb::TxnHeartBeatResponse& response) {
   ORRERY_RETURN_IF_ERROR(CheckStart(call, request.start_version()));
   ORRERY_RETURN_IF_ERROR(CheckTxnKey(request.primary_lock()));

@@ -1,0 +1,71 @@
+#pragma once
+
+#include "api/proto/coprocessor.pb.h"
+#include "server/store/raw/read_budget.h"
+#include "server/store/request_controls.h"
+#include "server/store/txn/txn_call.h"
+#include "txn/coprocessor/executor.h"
+#include "txn/given_timestamps.h"
+#include "txn/mvcc/read_view.h"
+
+namespace orrery {
+
+class RpcClient;
+
+/// The transactional reads of a store, and the states of regions from which they are answered. Owned by TxnService;
+/// what it is given outlives it. All functions suspend, unless they say otherwise.
+class TxnReads {
+ public:
+  /// The arguments are those of TxnService::Parts.
+  TxnReads(Runtime& runtime, Store& store, txn::Leaders& leaders, txn::GivenTimestamps& given, Traffic& traffic,
+           RpcClient* rpc, const RequestControls& controls, size_t read_bytes_max);
+
+  /// Answers the usual get without a fiber. False: it has answered nothing. Never suspends.
+  bool TryGet(const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse& response);
+  Status Get(TxnCall& call, const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse& response);
+  Status BatchGet(TxnCall& call, const kvrpcpb::BatchGetRequest& request, kvrpcpb::BatchGetResponse& response);
+  Status Scan(TxnCall& call, const kvrpcpb::ScanRequest& request, kvrpcpb::ScanResponse& response);
+  Status Compute(TxnCall& call, const coprocessor::Request& request, coprocessor::Response& response);
+  Status IndexToRead(TxnCall& call, const kvrpcpb::ReadIndexRequest& request, kvrpcpb::ReadIndexResponse& response);
+
+  /// A state that holds all commits to these rows up to `at`.
+  Result<RegionSnapshot> Read(const TxnCall& call, Timestamp at, const std::vector<Bytes>& row_keys);
+  Result<RegionSnapshot> Read(const TxnCall& call, Timestamp at, const KeySpan& range);
+  /// As Read, whatever fences the state has.
+  Result<RegionSnapshot> AwaitState(const TxnCall& call, Timestamp at, const std::vector<KeySpan>& ranges);
+  Status AwaitCommits(const TxnCall& call, Timestamp at, const std::vector<KeySpan>& ranges);
+  /// kInvalidArgument: what was there at `at` may be gone. kNewest, and zero: whatever is there.
+  Result<RegionSnapshot> TakeSnapshot(const TxnCall& call, Timestamp at);
+
+  ReadBudget& budget() { return read_budget_; }
+
+ private:
+  class RegionPairs;
+  struct PresentState {
+    RegionSnapshot snapshot;
+    Timestamp safe;  ///< Of the region, as of the snapshot or later.
+  };
+
+  Result<txn::ReadView> ViewOf(const TxnCall& call, uint64_t version);
+  Result<RegionSnapshot> Read(const TxnCall& call, Timestamp at, const std::vector<KeySpan>& ranges);
+  Status CatchUp(const TxnCall& call, Timestamp at, const std::vector<KeySpan>& ranges);
+  Result<RegionSnapshot> TakePresent(const TxnCall& call, Timestamp at);
+  Result<RegionSnapshot> Accept(const TxnCall& call, Timestamp at, PresentState state) const;
+  static Result<std::vector<KeySpan>> RangesOf(TxnCall& call, const coprocessor::Request& request);
+  Status ComputeDag(const tipb::DAGRequest& request, const cop::OpenPairs& open, uint64_t rows_max,
+                    coprocessor::Response& response);
+  Status ComputeAnalysis(const tipb::AnalyzeReq& request, const cop::OpenPairs& open, coprocessor::Response& response);
+
+  Runtime& runtime_;
+  Store& store_;
+  txn::Leaders& leaders_;
+  txn::LockTable& lock_table_;
+  txn::GivenTimestamps& given_;
+  Traffic& traffic_;
+  RpcClient* rpc_;
+  RequestControls controls_;
+  ReadBudget read_budget_;
+  uint64_t analyses_ = 0;  ///< Each draws other samples.
+};
+
+}  // namespace orrery
