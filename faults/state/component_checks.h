@@ -44,6 +44,8 @@ struct ClusterHistory {
     /// One of those replicas has led, so none that is seen later can know older decisions that this lacks.
     bool is_complete = false;
 
+    /// The largest safe point that a store may adopt. A transaction that began exactly at `safe_point` must go on.
+    Timestamp AdoptableSafePoint() const { return Timestamp(safe_point == 0 ? 0 : safe_point - 1); }
     /// The present has reached this, in milliseconds since 1970, even if no timestamp has.
     uint64_t ReachedMs() const;
   };

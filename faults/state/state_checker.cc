@@ -8,7 +8,6 @@
 #include "faults/state/lease_checks.h"
 #include "faults/state/read_cache_checks.h"
 #include "faults/trace/promise_ledger.h"
-#include "pd/gc.h"
 #include "server/node/store_data.h"
 #include "sim/world.h"
 
@@ -94,7 +93,7 @@ class StateChecker::State {
 
   /// Adopting a safe point leaves no trace in a log. Where nobody has looked, any leader may have adopted the latest.
   void AssumeAdopted() {
-    if (ledger_ != nullptr) ledger_->OnSafePoint("", "", SafePointForStores(Timestamp(cluster_.logged.safe_point)));
+    if (ledger_ != nullptr) ledger_->OnSafePoint("", "", cluster_.logged.AdoptableSafePoint());
   }
 
   void NoteDriverLogOf(StoreId store) {

@@ -5,7 +5,6 @@
 #include "faults/state/ascending_lookup.h"
 #include "faults/state/component_checks.h"
 #include "faults/trace/promise_ledger.h"
-#include "pd/gc.h"
 #include "runtime/base/probe.h"
 #include "server/node/store_protocols.h"
 #include "server/node/store_services.h"
@@ -87,7 +86,7 @@ void CheckAdopted(const Inspection& at, const txn::Leaders& leaders) {
   if (std::exchange(at.process.adopted, leaders.safe_point()) == leaders.safe_point()) return;
   if (at.cluster.logged.is_complete) {
     at.rules.ClaimedAtMost("adopted-safe-point", leaders.safe_point().value(),
-                           SafePointForStores(Timestamp(at.cluster.logged.safe_point)).value());
+                           at.cluster.logged.AdoptableSafePoint().value());
   }
   for (const auto& [region, led] : leaders.led_) NoteAdopted(at, *led);
 }

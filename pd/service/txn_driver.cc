@@ -92,14 +92,14 @@ Result<WaitCircle> TxnDriver::HearWait(const WaitReport& report) {
 
 Result<GarbageOrders> TxnDriver::HearGarbage(const GarbageReport& report) {
   ORRERY_RETURN_IF_ERROR(Begin());
+  Timestamp reported;
   for (const GarbageReport::RegionState& state : report.regions) {
     // Only the version that was reported tells which keys are meant.
     const RegionReport* known = parts_.leader.coordinator()->view().regions().Find(state.region);
     if (known != nullptr && known->region.epoch.version == state.version) {
       resolved_.Raise(known->region.begin, known->region.end, state.resolved);
     }
-    // An earlier leader has given notice of it.
-    notice_.Enforce(std::min(state.resolved, SafePointForStores(State().gc_safe_point())));
+    reported = std::max(reported, state.resolved);
   }
   // Legal: without notice, clients only get a less specific error.
   const bool tikv_clients = parts_.tikv_clients && !parts_.runtime.probes.Buggify("server.garbage.no_notice", 0.9);
@@ -107,7 +107,8 @@ Result<GarbageOrders> TxnDriver::HearGarbage(const GarbageReport& report) {
   ORRERY_RETURN_IF_ERROR(Begin());
   const Instant now = parts_.runtime.clock.Now();
   const Timestamp wanted = SafePointForStores(State().gc_safe_point());
-  if (!tikv_clients) notice_.Enforce(wanted);
+  // An earlier leader has given notice of what a store reports.
+  notice_.Enforce(tikv_clients ? std::min(reported, wanted) : wanted);
   notice_.Publish(wanted, now);
   const Timestamp safe = notice_.enforced();
   const Timestamp removable = std::max(removable_, std::min(safe, resolved_.Least()));
