@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 
 #include "api/methods.h"
@@ -23,6 +24,8 @@ struct CallContext {
   Deadline deadline;
   /// Whose certificate the request came with; may be null. Valid until the service's function returns.
   const PeerIdentity* caller = nullptr;
+  /// The protocol cannot carry a larger response.
+  size_t answer_bytes_max = SIZE_MAX;
 };
 
 /// Called once with the answer, from within the call or later. Dropping it uncalled tells the caller that the outcome

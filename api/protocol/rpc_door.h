@@ -35,7 +35,10 @@ void ServeOverRpc(RpcServer& server, StoreMethod method, Service& service,
           return responder.Complete(Status(StatusCode::kInvalidArgument, std::string(name) + ": malformed request"));
         }
         (service.*call)(
-            CallContext{.deadline = context.deadline, .caller = context.caller ? &*context.caller : nullptr}, request,
+            CallContext{.deadline = context.deadline,
+                        .caller = context.caller ? &*context.caller : nullptr,
+                        .answer_bytes_max = kRpcPayloadBytesMax},
+            request,
             Observed<Response>(
                 observer, name, request, [responder = std::move(responder), name](const Response& response) mutable {
                   Bytes answer = response.SerializeAsString();

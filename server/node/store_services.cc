@@ -134,9 +134,9 @@ RequestControls StoreServices::controls() {
           .admission = data_.admission(),
           .slow_log = slow_log_,
           .observer = observer,
-          .split_for_answer = [this](const Region& region, Deadline deadline) {
+          .split_for_read = [this](const ReadProgress& read, StatusCode outcome, Deadline deadline) {
             StoreAgent* const agent = driver_ ? driver_->agent() : nullptr;
-            return agent == nullptr ? Status::Ok() : agent->SplitForAnswer(region, deadline);
+            return agent == nullptr ? Status::Ok() : agent->SplitForRead(read, outcome, deadline);
           }};
 }
 

@@ -2,6 +2,7 @@
 
 #include <functional>
 
+#include "api/region.h"
 #include "runtime/base/status.h"
 #include "runtime/base/time.h"
 #include "runtime/slow_log.h"
@@ -11,7 +12,16 @@
 namespace orrery {
 
 class RequestObserver;
-struct Region;
+
+/// How far a read has come in a region.
+struct ReadProgress {
+  RegionId region;
+  uint64_t version = 0;  ///< Of the region's epoch.
+  uint64_t rows = 0;
+  uint64_t bytes = 0;  ///< Of the keys and values that it has read, whether it returns them or not.
+
+  void Count(const Region& of, size_t row_bytes) { *this = {of.id, of.epoch.version, rows + 1, bytes + row_bytes}; }
+};
 
 /// What the raw and the transactional service ask before a write, and tell after a request. All outlive the services.
 struct RequestControls {
@@ -19,8 +29,8 @@ struct RequestControls {
   Admission& admission;
   SlowLog& slow_log;
   RequestObserver* observer = nullptr;  ///< May be null.
-  /// For a read whose answer would be too large, as StoreAgent::SplitForAnswer.
-  std::function<Status(const Region&, Deadline)> split_for_answer = [](const Region&, Deadline) {
+  /// Is told how every read of several rows has ended, as StoreAgent::SplitForRead.
+  std::function<Status(const ReadProgress&, StatusCode, Deadline)> split_for_read = [](auto&&...) {
     return Status::Ok();
   };
 };

@@ -43,8 +43,11 @@ constexpr TunableDuration kIdleReport("timeout.server.idle_report", seconds(10),
 constexpr TunableSize kReportsAtOnce("size.server.region_reports", kRegionReportsMax);
 /// A request ends with the report whose region's first and last keys bring it to so many bytes.
 constexpr size_t kReportedKeyBytesMax = size_t{256} << 10;
-/// One answer holds all rows of a smaller region, with room for their framing.
-constexpr uint64_t kAnsweredRegionBytes = kAnswerBytesMax / 7 * 6;
+/// Regions are split for reads in units of this part of the usual region, which is 16 MiB by default.
+constexpr uint64_t kReadUnitsPerRegion = 32;
+/// One answer holds all rows of a region of so many units, with room for their framing.
+constexpr uint64_t kAnsweredUnits = 6;
+static_assert(kDefaultSplitBytes / kReadUnitsPerRegion * kAnsweredUnits <= kAnswerBytesMax / 7 * 6);
 constexpr Duration kSplitPatience = seconds(30);
 constexpr size_t kJobsMax = 4;
 constexpr size_t kReportedLoadsMax = 64;
@@ -427,22 +430,34 @@ void StoreAgent::ChangeMembers(Peer& peer, const Step& step) {
   peer.ProposeConfChange(change).status().IgnoreError();  // Refused, it is told again.
 }
 
-Status StoreAgent::SplitForAnswer(const Region& region, Deadline deadline) {
+/// A region smaller than what the read got through would have served it. No region below one unit is split, so the
+/// splits end. A read that got through less than a unit proves nothing: if it ran out of time, the store was slow, and
+/// if it ran out of anything else, it is still given regions of kAnsweredUnits, where its rows may be fewer.
+Status StoreAgent::SplitForRead(const ReadProgress& read, StatusCode outcome, Deadline deadline) {
   const Instant began = parts_.runtime.clock.Now();
+  const uint64_t unit = std::min(parts_.config.placement.split_bytes, kDefaultSplitBytes) / kReadUnitsPerRegion;
+  const bool is_too_large = outcome == StatusCode::kTooLarge;
+  const bool is_late = read.bytes >= unit && deadline.PassedAt(began);
+  if (read.rows < 2 || !(is_too_large || is_late)) return Status::Ok();
+  ORRERY_PROBE(parts_.runtime.probes, "server.agent.read_exhausted");
+  const uint64_t limit = unit * (read.bytes < unit ? kAnsweredUnits : std::min(read.bytes / unit, kAnsweredUnits));
+  const auto refusal = [&](StatusCode code, const char* what) {
+    // Nobody waits for a late read any more. The split serves its repetition.
+    if (!is_too_large) return Status::Ok();
+    return Status(code, "region " + ToString(read.region) + " is too large for one request, and " + what);
+  };
   deadline = deadline.Earlier(Deadline::After(began, kSplitPatience));
   for (;; parts_.runtime.scheduler.SleepFor(kBusyBeat)) {
-    const Peer* const peer = parts_.store.Find(region.id);
-    if (peer == nullptr || peer->region().epoch.version != region.epoch.version) {
-      return Status(StatusCode::kEpochNotMatch, ToString(region) + " was too large for one response, and has changed");
+    const Peer* const peer = parts_.store.Find(read.region);
+    if (peer == nullptr || peer->region().epoch.version != read.version) {
+      return refusal(StatusCode::kEpochNotMatch, "has changed");
     }
     // Only weighing can tell, because the engine's estimate is that of compressed files.
-    const auto weighed = left_whole_.find({region.id, kAnsweredRegionBytes});
+    const auto weighed = left_whole_.find({read.region, limit});
     if (weighed != left_whole_.end() && weighed->second.at >= began) return Status::Ok();
-    if (!peer->is_leader()) return Status(StatusCode::kNotLeader, "only the leader can split " + ToString(region));
-    if (deadline.PassedAt(parts_.runtime.clock.Now())) {
-      return Status(StatusCode::kTimeout, ToString(region) + " is too large for one response, and is not split yet");
-    }
-    Split(region.id, {}, {.limit = kAnsweredRegionBytes});
+    if (!peer->is_leader()) return refusal(StatusCode::kNotLeader, "only its leader can split it");
+    Split(read.region, {}, {.limit = limit});
+    if (deadline.PassedAt(parts_.runtime.clock.Now())) return refusal(StatusCode::kTimeout, "is not split yet");
   }
 }
 

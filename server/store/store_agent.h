@@ -16,6 +16,7 @@
 #include "server/store/known_cluster.h"
 #include "server/store/merge_driver.h"
 #include "server/store/orphan_remover.h"
+#include "server/store/request_controls.h"
 #include "server/store/space_watch.h"
 #include "server/store/store_fitness.h"
 #include "server/store/store_reporter.h"
@@ -50,10 +51,11 @@ class StoreAgent {
   void Start();
   /// Ok while the placement driver accepts this store; otherwise, why not.
   const Status& registration() const { return registration_; }
-  /// A read of `region` has met kAnswerBytesMax. TiKV's clients take a short answer for the end of a region, so a
-  /// region that one answer cannot hold is halved. Ok: it is not that large, and the request is to blame. Otherwise the
-  /// client is to ask again: kEpochNotMatch once it is split, kNotLeader or kTimeout. Suspends.
-  Status SplitForAnswer(const Region& region, Deadline deadline);
+  /// Halves the region of a read that has exhausted a limit of one request, if a smaller region would help. `outcome`
+  /// is kTooLarge for every limit on bytes, rows or memory, and the limit on time is `deadline`. Ok: the read's own
+  /// outcome stands. Otherwise the client is to ask again: kEpochNotMatch once the region is split, kNotLeader or
+  /// kTimeout. Suspends only for kTooLarge.
+  Status SplitForRead(const ReadProgress& read, StatusCode outcome, Deadline deadline);
 
  private:
   struct LastReport {

@@ -59,11 +59,8 @@ Status CheckRange(const Region& region, const KeySpan& range) {
   return Status(StatusCode::kEpochNotMatch, ToString(region) + " holds no key of the range");
 }
 
-/// Unless a split helps, the request is to blame and not a region, so no row is named.
-Status TooMuch(const RequestControls& controls, const RawView& view, Deadline deadline, Bytes& first_row) {
-  ORRERY_RETURN_IF_ERROR(controls.split_for_answer(view.region(), deadline));
-  first_row.clear();
-  return Status(StatusCode::kInvalidArgument,
+Status TooMuch() {
+  return Status(StatusCode::kTooLarge,
                 "the response would exceed " + std::to_string(kAnswerBytesMax) + " bytes: ask for fewer pairs");
 }
 
@@ -112,7 +109,7 @@ Status RawService::GetAll(const CallContext& call, const kvrpcpb::RawBatchGetReq
   first_row = rows.front();
   ORRERY_RETURN_IF_ERROR(reader_.Admit(request.context(), rows, first_row));
   return reader_.Read(request.context(), call.deadline, [&](RawView& view) -> Status {
-    response.Clear();
+    kvrpcpb::RawBatchGetResponse found;  // Freed before a wait for a split.
     ReadBudget::Ticket ticket(reader_.range_budget(), call.deadline);
     ORRERY_RETURN_IF_ERROR(ticket.Begin());
     size_t bytes = 0;
@@ -124,12 +121,13 @@ Status RawService::GetAll(const CallContext& call, const kvrpcpb::RawBatchGetReq
       ORRERY_ASSIGN_OR_RETURN(std::optional<Bytes> value, view.Get(rows[i]));
       if (!value) continue;
       bytes += value->size();
-      if (bytes > kAnswerBytesMax) return TooMuch(parts_.controls, view, call.deadline, first_row);
+      if (bytes > kAnswerBytesMax) return TooMuch();
       ORRERY_RETURN_IF_ERROR(ticket.Grow(bytes));
-      kvrpcpb::KvPair& pair = *response.add_pairs();
+      kvrpcpb::KvPair& pair = *found.add_pairs();
       pair.set_key(request.keys(static_cast<int>(i)));
       pair.set_value(*std::move(value));
     }
+    response.Swap(&found);
     return Status::Ok();
   });
 }
@@ -152,15 +150,15 @@ Status RawService::Scan(const CallContext& call, const kvrpcpb::RawScanRequest& 
       .bytes = request.bytes_max() == 0 ? kAnswerBytesMax : std::min<size_t>(request.bytes_max(), kAnswerBytesMax),
       .keys_only = request.key_only()};
   return reader_.Read(request.context(), call.deadline, [&](RawView& view) -> Status {
-    response.Clear();
+    kvrpcpb::RawScanResponse found;
     ORRERY_RETURN_IF_ERROR(CheckRange(view.region(), range));
     ReadBudget::Ticket ticket(reader_.range_budget(), call.deadline);
     ORRERY_RETURN_IF_ERROR(ticket.Begin());
     size_t bytes = 0;
-    ORRERY_ASSIGN_OR_RETURN(const bool more, ScanRows(view, keys, range, reverse, limit, ticket, bytes, response));
+    ORRERY_ASSIGN_OR_RETURN(const bool more, ScanRows(view, keys, range, reverse, limit, ticket, bytes, found));
     // Whoever sets no limit of bytes takes a short answer for the region's end.
-    if (more && request.bytes_max() == 0 && bytes >= limit.bytes)
-      return TooMuch(parts_.controls, view, call.deadline, first_row);
+    if (more && request.bytes_max() == 0 && bytes >= limit.bytes) return TooMuch();
+    response.Swap(&found);
     response.set_more(more);
     return Status::Ok();
   });
@@ -185,15 +183,16 @@ Status RawService::ScanAll(const CallContext& call, const kvrpcpb::RawBatchScanR
   parts_.traffic.NoteWalk(RegionId(request.context().region_id()));
   const ScanLimit limit{.pairs = request.each_limit(), .bytes = kAnswerBytesMax, .keys_only = request.key_only()};
   return reader_.Read(request.context(), call.deadline, [&](RawView& view) -> Status {
-    response.Clear();
+    kvrpcpb::RawBatchScanResponse found;
     ReadBudget::Ticket ticket(reader_.range_budget(), call.deadline);
     ORRERY_RETURN_IF_ERROR(ticket.Begin());
     size_t bytes = 0;
     for (const KeySpan& range : ranges) {
       ORRERY_RETURN_IF_ERROR(CheckRange(view.region(), range));
-      ORRERY_RETURN_IF_ERROR(ScanRows(view, keys, range, request.reverse(), limit, ticket, bytes, response).status());
-      if (bytes >= limit.bytes) return TooMuch(parts_.controls, view, call.deadline, first_row);
+      ORRERY_RETURN_IF_ERROR(ScanRows(view, keys, range, request.reverse(), limit, ticket, bytes, found).status());
+      if (bytes >= limit.bytes) return TooMuch();
     }
+    response.Swap(&found);
     return Status::Ok();
   });
 }

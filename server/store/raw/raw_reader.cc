@@ -73,7 +73,9 @@ Status RawReader::Read(const kvrpcpb::Context& context, Deadline deadline, Funct
     const Status status = read(view);
     if (!view.time_first_) {
       if (status.ok()) OnAnswered(state);
-      return status;
+      ORRERY_RETURN_IF_ERROR(parts_.controls.split_for_read(view.progress_, status.code(), deadline));
+      if (status.code() != StatusCode::kTooLarge) return status;
+      return Status(StatusCode::kInvalidArgument, std::string(status.message()));
     }
     ORRERY_ASSERT(!time_logged);
     ORRERY_PROBE(parts_.runtime.probes, "server.raw.logs_time_before_walk");
@@ -81,7 +83,8 @@ Status RawReader::Read(const kvrpcpb::Context& context, Deadline deadline, Funct
   }
 }
 
-Result<std::optional<ByteView>> RawView::Present(ByteView stored) {
+Result<std::optional<ByteView>> RawView::Present(ByteView row_key, ByteView stored) {
+  progress_.Count(region(), row_key.size() + stored.size());
   const Result<RawValue> value = DecodeRawValue(stored);
   if (!value.ok()) return reader_.StopStore(value.status().Wrap("reading a value"));
   ORRERY_ASSIGN_OR_RETURN(const RawReader::Life life, reader_.Judge(state_, *value));
@@ -95,7 +98,7 @@ Result<std::optional<Bytes>> RawView::Get(ByteView row_key) {
   const Result<std::optional<Bytes>> stored = state_.snapshot.Get(ColumnFamily::kData, row_key);
   if (!stored.ok()) return reader_.StopStore(stored.status().Wrap("reading a value"));
   if (!*stored) return std::optional<Bytes>();
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<ByteView> value, Present(**stored));
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<ByteView> value, Present(row_key, **stored));
   return value ? std::optional<Bytes>(*value) : std::nullopt;
 }
 
@@ -109,7 +112,7 @@ Status RawView::Walk(ByteView begin, ByteView end, bool reverse, FunctionRef<boo
   }
   while (row->Valid()) {
     ORRERY_ASSERT(row->key() >= begin && (end.empty() || row->key() < end));
-    ORRERY_ASSIGN_OR_RETURN(const std::optional<ByteView> value, Present(row->value()));
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<ByteView> value, Present(row->key(), row->value()));
     if (time_first_ || (value && !visit(row->key(), *value))) return Status::Ok();
     if (reverse) {
       row->Prev();

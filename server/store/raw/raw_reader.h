@@ -48,11 +48,12 @@ class RawView {
   RawView(const RawReader& reader, const RawState& state, bool time_logged)
       : reader_(reader), state_(state), time_logged_(time_logged) {}
 
-  Result<std::optional<ByteView>> Present(ByteView stored);
+  Result<std::optional<ByteView>> Present(ByteView row_key, ByteView stored);
 
   const RawReader& reader_;
   const RawState& state_;
   const bool time_logged_;
+  ReadProgress progress_;
   bool time_first_ = false;  ///< A row has expired by a time that is not logged: nothing that was read counts.
 };
 
@@ -79,7 +80,8 @@ class RawReader {
   /// A state of the region that the context names, in the version that it names, which includes all that was
   /// acknowledged before the call. Errors as FindAddressed and Peer::Read. Suspends.
   Result<RawState> Await(const kvrpcpb::Context& context, Deadline deadline);
-  /// Calls `read` with the rows of such a state; maybe twice, and only the second time counts. Suspends.
+  /// Calls `read` with the rows of such a state; maybe twice, and only the second time counts. If it exhausts a limit,
+  /// the error is that of RequestControls::split_for_read, or else kInvalidArgument. Suspends.
   Status Read(const kvrpcpb::Context& context, Deadline deadline, FunctionRef<Status(RawView&)> read);
 
   /// Whether a request may read these rows now: Traffic::Admit, but from leaders, for others only tell who leads.

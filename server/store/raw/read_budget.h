@@ -33,7 +33,7 @@ class ReadBudget {
     /// Call once, before reading. Suspends while the budget is used up.
     Status Begin();
     /// The read is about to hold `bytes` in all. Suspends if that exceeds the budget while another read does.
-    /// kInvalidArgument, which clients do not retry: the store lacks the memory.
+    /// kTooLarge: the store lacks the memory.
     Status Grow(size_t bytes);
     /// The read has ended with `bytes`, which it hands on at once. Does not suspend.
     void Finish(size_t bytes) { bytes_ = bytes; }

@@ -53,7 +53,7 @@ class TxnReads::RegionPairs final : public cop::PairSource {
   /// They outlive it.
   struct Parts {
     Runtime& runtime;
-    const TxnCall& call;
+    TxnCall& call;
     const RegionSnapshot& snapshot;
     const txn::ReadView& view;
     const std::vector<KeySpan>& ranges;
@@ -94,6 +94,7 @@ class TxnReads::RegionPairs final : public cop::PairSource {
         return Status(StatusCode::kConflict, "a key is locked");
       }
       ORRERY_ASSERT(row->commit <= parts_.view.at);
+      parts_.call.read.Count(parts_.snapshot.region(), row->row_key.size() + row->value.size());
       ORRERY_RETURN_IF_ERROR(reading_.Set(std::max(reading_.bytes(), row->value.size())));
       parts_.progress.last_row = std::move(row->row_key);
       return std::optional(
@@ -193,11 +194,6 @@ Status TxnReads::Compute(TxnCall& call, const coprocessor::Request& request, cop
     return Status(StatusCode::kInvalidArgument,
                   "at the row " + Printable(progress.last_row) + ": " + std::string(status.message()));
   }
-  if (status.code() == StatusCode::kTooLarge || response.data().size() > kAnswerBytesMax) {
-    ORRERY_RETURN_IF_ERROR(controls_.split_for_answer(region, call.deadline));
-    // As a region error SQL servers would ask again.
-    return Status(StatusCode::kInvalidArgument, "[types:1038]Out of memory: the response is too large");
-  }
   const bool paged =
       request.paging_size() > 0 && dag != nullptr && cop::InPages(*dag) && response.other_error().empty();
   if (status.ok() && paged && !progress.ended && !progress.last_row.empty()) {
@@ -205,7 +201,9 @@ Status TxnReads::Compute(TxnCall& call, const coprocessor::Request& request, cop
     response.mutable_range()->set_start(progress.reverse ? last : request.ranges().begin()->start());
     response.mutable_range()->set_end(progress.reverse ? request.ranges().rbegin()->end() : last + '\0');
   }
-  return status;
+  if (response.ByteSizeLong() <= std::min(kAnswerBytesMax, call.answer_bytes_max)) return status;
+  response.clear_other_error();
+  return Status(StatusCode::kTooLarge, "Out of memory: the response is too large");
 }
 
 Status TxnReads::ComputeDag(const tipb::DAGRequest& request, const cop::OpenPairs& open, uint64_t rows_max,
@@ -220,7 +218,8 @@ Status TxnReads::ComputeDag(const tipb::DAGRequest& request, const cop::OpenPair
     response.set_other_error("[types:" + std::to_string(answer.error().code()) + "]" +
                              Printable(answer.error().msg(), SIZE_MAX));
   }
-  return Status::Ok();
+  const bool lacks_memory = answer.error().code() == static_cast<int32_t>(cop::SqlError::kOutOfMemory);
+  return lacks_memory ? Status(StatusCode::kTooLarge, answer.error().msg()) : Status::Ok();
 }
 
 Status TxnReads::ComputeAnalysis(const tipb::AnalyzeReq& request, const cop::OpenPairs& open,

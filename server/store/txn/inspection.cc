@@ -67,17 +67,18 @@ Status TellAll(const RegionSnapshot& snapshot, const Bytes& row_key, const TxnKe
 }
 
 /// The first key that the transaction has written to, as far as the region remembers. Reads all of it. Suspends.
-Result<std::optional<Bytes>> FindKeyOf(const RegionSnapshot& snapshot, const TxnKeys& keys, Timestamp start) {
+Result<std::optional<Bytes>> FindKeyOf(const RegionSnapshot& snapshot, TxnCall& call, Timestamp start) {
   const std::unique_ptr<EngineIterator> lock = snapshot.Scan(ColumnFamily::kLock, "", "");
   for (lock->SeekToFirst(); lock->Valid(); lock->Next()) {
     ORRERY_ASSIGN_OR_RETURN(const txn::LockRecord record, txn::DecodeLock(lock->value()));
-    if (record.start == start && keys.Holds(lock->key())) return std::optional<Bytes>(lock->key());
+    if (record.start == start && call.keys.Holds(lock->key())) return std::optional<Bytes>(lock->key());
   }
   ORRERY_RETURN_IF_ERROR(lock->status());
   const std::unique_ptr<EngineIterator> commit = snapshot.Scan(ColumnFamily::kWrite, "", "");
   for (commit->SeekToFirst(); commit->Valid(); commit->Next()) {
     ORRERY_ASSIGN_OR_RETURN(const txn::CommitRecord record, txn::DecodeCommit(commit->value()));
-    if (record.start != start || !keys.Holds(commit->key())) continue;
+    call.read.Count(snapshot.region(), commit->key().size() + commit->value().size());
+    if (record.start != start || !call.keys.Holds(commit->key())) continue;
     ORRERY_ASSIGN_OR_RETURN(const txn::VersionKeyParts parts, txn::ParseVersionKey(commit->key()));
     return std::optional<Bytes>(parts.row_key);
   }
@@ -105,9 +106,10 @@ Status TxnInspection::ScanLock(TxnCall& call, const kvrpcpb::ScanLockRequest& re
   const std::unique_ptr<EngineIterator> row = snapshot.Scan(ColumnFamily::kLock, range.begin, range.end);
   for (row->SeekToFirst(); row->Valid() && static_cast<uint32_t>(response.locks_size()) < limit; row->Next()) {
     ORRERY_ASSIGN_OR_RETURN(const txn::LockRecord lock, txn::DecodeLock(row->value()));
+    call.read.Count(snapshot.region(), row->key().size() + row->value().size());
     if (lock.start > newest) continue;
     if (static_cast<uint32_t>(response.locks_size()) == kLocksMax) {
-      return Status(StatusCode::kInvalidArgument,
+      return Status(StatusCode::kTooLarge,
                     "there are more than " + std::to_string(kLocksMax) + " locks: ask for fewer at a time");
     }
     *response.add_locks() = ToProto(lock, row->key(), call.keys);
@@ -127,8 +129,7 @@ Status TxnInspection::VersionsOfKey(TxnCall& call, const kvrpcpb::MvccGetByKeyRe
 Status TxnInspection::VersionsOfStart(TxnCall& call, const kvrpcpb::MvccGetByStartTsRequest& request,
                                       kvrpcpb::MvccGetByStartTsResponse& response) {
   ORRERY_ASSIGN_OR_RETURN(const RegionSnapshot snapshot, reads_.TakeSnapshot(call, txn::kNewest));
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> row_key,
-                          FindKeyOf(snapshot, call.keys, Timestamp(request.start_ts())));
+  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> row_key, FindKeyOf(snapshot, call, Timestamp(request.start_ts())));
   if (!row_key) return Status::Ok();
   response.set_key(call.keys.ClientKey(*row_key));
   return TellAll(snapshot, *row_key, call.keys, *response.mutable_info());

@@ -82,7 +82,7 @@ bool HasNoCommitUnderWay(txn::LockTable& locks, ByteView begin, ByteView end, Ti
 }  // namespace
 
 TxnReads::TxnReads(Runtime& runtime, Store& store, txn::Leaders& leaders, txn::GivenTimestamps& given, Traffic& traffic,
-                   RpcClient* rpc, const RequestControls& controls, size_t read_bytes_max)
+                   RpcClient* rpc, size_t read_bytes_max)
     : runtime_(runtime),
       store_(store),
       leaders_(leaders),
@@ -90,7 +90,6 @@ TxnReads::TxnReads(Runtime& runtime, Store& store, txn::Leaders& leaders, txn::G
       given_(given),
       traffic_(traffic),
       rpc_(rpc),
-      controls_(controls),
       read_budget_(read_bytes_max, &runtime.process.memory()) {}
 
 Result<txn::ReadView> TxnReads::ViewOf(const TxnCall& call, uint64_t version) {
@@ -320,6 +319,7 @@ Status TxnReads::BatchGet(TxnCall& call, const kvrpcpb::BatchGetRequest& request
     ORRERY_ASSIGN_OR_RETURN(std::optional<SeenRow> row, txn::ReadRow(snapshot, view, row_key));
     ORRERY_ASSERT(!row || row->commit <= view.at);
     const size_t read_bytes = row ? row->value.size() : 0;
+    call.read.Count(snapshot.region(), row_key.size() + read_bytes);
     has_large |= read_bytes >= kLargeValueBytes;
     if (read_bytes > whole_bytes_left) {
       CutToHead(*row, request.head_bytes());
@@ -336,7 +336,6 @@ Status TxnReads::BatchGet(TxnCall& call, const kvrpcpb::BatchGetRequest& request
     return row;
   };
   auto rows = ReadOverlapped<std::optional<SeenRow>>(runtime_.domain, row_keys, read);
-  if (bytes > kAnswerBytesMax) ORRERY_RETURN_IF_ERROR(controls_.split_for_answer(snapshot.region(), call.deadline));
   ORRERY_RETURN_IF_ERROR(rows.status());
   for (std::optional<SeenRow>& found : *rows) {
     std::optional<SeenRow> row = std::exchange(found, std::nullopt);
@@ -378,6 +377,7 @@ Status TxnReads::Scan(TxnCall& call, const kvrpcpb::ScanRequest& request, kvrpcp
     ORRERY_ASSERT(previous.empty() || (request.reverse() ? row->row_key < previous : row->row_key > previous));
     previous = row->row_key;
     const size_t read_bytes = row->value.size();
+    call.read.Count(snapshot.region(), previous.size() + read_bytes);
     if (read_bytes >= kLargeValueBytes && call.deadline.PassedAt(runtime_.clock.Now())) return ReadAbandoned();
     CutToHead(*row, request.head_bytes());
     const size_t cut_bytes = read_bytes - row->value.size();
@@ -385,9 +385,8 @@ Status TxnReads::Scan(TxnCall& call, const kvrpcpb::ScanRequest& request, kvrpcp
     AddPair(*row, call.keys, *response.add_pairs());
     // Clients take a short answer for the end of the region: less than asked for would be wrong.
     if (bytes > kAnswerBytesMax) {
-      ORRERY_RETURN_IF_ERROR(controls_.split_for_answer(snapshot.region(), call.deadline));
-      return Status(StatusCode::kInvalidArgument, "the response would be too large: ask for fewer than " +
-                                                      std::to_string(request.limit()) + " keys at a time");
+      return Status(StatusCode::kTooLarge, "the response would be too large: ask for fewer than " +
+                                               std::to_string(request.limit()) + " keys at a time");
     }
     ORRERY_RETURN_IF_ERROR(ticket.Grow(bytes + cut_bytes));
   }

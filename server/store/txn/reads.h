@@ -2,7 +2,6 @@
 
 #include "api/proto/coprocessor.pb.h"
 #include "server/store/raw/read_budget.h"
-#include "server/store/request_controls.h"
 #include "server/store/txn/txn_call.h"
 #include "txn/coprocessor/executor.h"
 #include "txn/given_timestamps.h"
@@ -18,7 +17,7 @@ class TxnReads {
  public:
   /// The arguments are those of TxnService::Parts.
   TxnReads(Runtime& runtime, Store& store, txn::Leaders& leaders, txn::GivenTimestamps& given, Traffic& traffic,
-           RpcClient* rpc, const RequestControls& controls, size_t read_bytes_max);
+           RpcClient* rpc, size_t read_bytes_max);
 
   /// Answers the usual get without a fiber. False: it has answered nothing. Never suspends.
   bool TryGet(const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse& response);
@@ -63,7 +62,6 @@ class TxnReads {
   txn::GivenTimestamps& given_;
   Traffic& traffic_;
   RpcClient* rpc_;
-  RequestControls controls_;
   ReadBudget read_budget_;
   uint64_t analyses_ = 0;  ///< Each draws other samples.
 };

@@ -5,6 +5,7 @@
 
 #include "api/traffic/space_saving.h"
 #include "raft/region/store.h"
+#include "server/store/request_controls.h"
 #include "server/store/txn/messages.h"
 
 namespace orrery {
@@ -19,6 +20,9 @@ struct TxnCall {
   TxnKeys keys;
   Bytes row_key;                                   ///< What the request is about, for errors of routing.
   std::shared_ptr<const Rights> limits = nullptr;  ///< Null: the caller may do everything.
+  size_t answer_bytes_max = SIZE_MAX;              ///< As in CallContext.
+  /// A read counts its rows here, and returns kTooLarge for any limit but that of time. Its region may then be split.
+  ReadProgress read = {};
 
   bool MayWrite(ByteView row) const;
   RegionId region() const { return RegionId(context.region_id()); }

@@ -50,7 +50,7 @@ TxnService::TxnService(const Parts& parts)
       deadlocks_(parts.runtime, parts.waits),
       commands_(parts.runtime, parts.leaders, deadlocks_),
       given_(parts.runtime, parts.time, parts.get_timestamp),
-      reads_(runtime_, store_, leaders_, given_, traffic_, parts.rpc, controls_, parts.read_bytes_max),
+      reads_(runtime_, store_, leaders_, given_, traffic_, parts.rpc, parts.read_bytes_max),
       inspection_(reads_, leaders_, given_, parts.time),
       deletion_(runtime_, store_, leaders_, parts.serves_feeds),
       requests_(parts.runtime.domain, "transactional requests", parts.requests_max) {}
@@ -62,6 +62,7 @@ void TxnService::Serve(const char* name, Handler<Part, Argument, Response> handl
     Request request;
     Reply<Response> reply;
     std::shared_ptr<const Rights> limits;
+    size_t answer_bytes_max;
   };
   const Instant now = runtime_.clock.Now();
   Deadline deadline = call.deadline.Earlier(Deadline::After(now, kPatienceMax.Get()));
@@ -69,21 +70,29 @@ void TxnService::Serve(const char* name, Handler<Part, Argument, Response> handl
     deadline = deadline.Earlier(Deadline::After(now, milliseconds(std::min<uint64_t>(limit_ms, 1 << 20))));
   }
   reply = Observed(controls_.observer, name, request, std::move(reply));
-  auto work = std::make_shared<Work>(Work{.request = request, .reply = std::move(reply), .limits = LimitsOf(call)});
+  auto work = std::make_shared<Work>(Work{.request = request,
+                                          .reply = std::move(reply),
+                                          .limits = LimitsOf(call),
+                                          .answer_bytes_max = call.answer_bytes_max});
   const bool spawned = requests_.TrySpawn(FiberName(name, ++served_), [this, name, handler, deadline, work] {
     const StageTimes stages(runtime_.scheduler);
     TxnCall at_work{.context = work->request.context(),
                     .deadline = deadline,
                     .keys = TxnKeys::Of(work->request.context()),
                     .row_key = {},
-                    .limits = std::move(work->limits)};
+                    .limits = std::move(work->limits),
+                    .answer_bytes_max = work->answer_bytes_max};
     Response response;
     Status status = CheckIsolationLevel(work->request);
     const uint64_t kind = Hash64(name);
     if (status.ok()) status = kRequestErrors.Draw(kind);
     if (status.ok()) status = (part<Part>().*handler)(at_work, work->request, response);
     if (status.ok()) status = kRequestOutcomeErrors.Draw(kind);
-    if (!status.ok()) Refuse(at_work, std::move(status), response);
+    if (!status.ok()) Refuse(at_work, status, response);
+    if (at_work.read.rows > 0) {
+      const Status again = controls_.split_for_read(at_work.read, status.code(), deadline);
+      if (!again.ok()) Refuse(at_work, again, response);
+    }
     if (controls_.slow_log.IsSlow(stages.total())) {
       controls_.slow_log.Write(fmt::format("{} in region {}", name, at_work.region().value()), stages.total(),
                                stages.ToString());
@@ -100,8 +109,19 @@ void TxnService::Serve(const char* name, Handler<Part, Argument, Response> handl
 
 template <class Response>
 void TxnService::Refuse(const TxnCall& call, Status status, Response& response) {
-  response.Clear();
-  if (status.code() == StatusCode::kInvalidArgument) return TellBadRequest(std::string(status.message()), response);
+  if constexpr (std::is_same_v<Response, coprocessor::Response>) {
+    // This is an error of SQL's, which the response may hold already. After a region error SQL servers would ask again.
+    if (status.code() == StatusCode::kTooLarge) {
+      if (!response.other_error().empty()) return;
+      status = Status(StatusCode::kInvalidArgument, "[types:1038]" + std::string(status.message()));
+    }
+  }
+  response = Response();  // Unlike Clear, this frees its rows, and a wait for a split may follow.
+  // Only a batch of keys can be repeated in parts.
+  constexpr bool kScans =
+      std::is_same_v<Response, kvrpcpb::ScanResponse> || std::is_same_v<Response, kvrpcpb::ScanLockResponse>;
+  if (status.code() == StatusCode::kInvalidArgument || (kScans && status.code() == StatusCode::kTooLarge))
+    return TellBadRequest(std::string(status.message()), response);
   errorpb::Error& error = *response.mutable_region_error();
   if (status.code() == StatusCode::kUnknownOutcome) {
     ORRERY_PROBE(runtime_.probes, "server.txn.answer_lost");
