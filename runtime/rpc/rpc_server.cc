@@ -9,6 +9,7 @@
 #include "runtime/base/tunable_size.h"
 #include "runtime/fiber/mutex.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/rpc/method_reserve.h"
 #include "runtime/rpc/rpc_transport.h"
 
 namespace orrery {
@@ -23,9 +24,16 @@ constexpr size_t kLargeAnswerBytes = size_t{32} << 10;
 }  // namespace
 
 struct Responder::Link {
+  explicit Link(const RpcServerOptions& options)
+      : total_queued_bytes_max(options.total_queued_bytes_max),
+        fiber_reserve(options.fiber_requests_max),
+        deferred_reserve(options.deferred_requests_max) {}
+
   RpcTransport* transport = nullptr;  ///< nullptr once the server is gone.
   size_t deferred = 0;
-  size_t total_queued_bytes_max = SIZE_MAX;
+  size_t total_queued_bytes_max;
+  MethodReserve fiber_reserve;
+  MethodReserve deferred_reserve;
   RpcServerCounts counts;
   std::map<RpcMethod, RpcMethodStats> methods;
   Condition idle{"rpc server: drain"};
@@ -33,6 +41,8 @@ struct Responder::Link {
   using Claimant = std::pair<NodeId, std::string_view>;
   /// Since when each has had nothing but refusals for lack of room. Only overload adds to it.
   std::map<Claimant, Instant> refused_since;
+
+  MethodReserve& ReserveOf(bool is_deferred) { return is_deferred ? deferred_reserve : fiber_reserve; }
 
   /// Whether a deferred request of `caller` is admitted. Callers back off further with every refusal, so the unlucky
   /// ones would starve: one that was refused for long may use a reserve of an eighth beyond `limit`.
@@ -88,6 +98,7 @@ Responder::Responder(Responder&& other) noexcept
       stats_(other.stats_),
       came_(other.came_),
       deferred_(other.deferred_),
+      reserved_(other.reserved_),
       charge_(std::move(other.charge_)),
       check_(std::move(other.check_)) {
   other.link_ = nullptr;
@@ -102,6 +113,7 @@ Responder& Responder::operator=(Responder&& other) noexcept {
   stats_ = other.stats_;
   came_ = other.came_;
   deferred_ = other.deferred_;
+  reserved_ = other.reserved_;
   charge_ = std::move(other.charge_);
   check_ = std::move(other.check_);
   return *this;
@@ -133,6 +145,7 @@ void Responder::Complete(RpcReply reply) {
 void Responder::Forget() {
   const std::shared_ptr<Link> link = std::exchange(link_, nullptr);
   charge_.Clear();
+  if (reserved_) link->ReserveOf(deferred_).GiveBack(Hash64(stats_->name));
   if (!deferred_) return;
   if (--link->deferred == 0) link->idle.NotifyAll();
 }
@@ -149,12 +162,11 @@ void Responder::Drop() {
 RpcServer::RpcServer(RpcTransport& transport, const RpcServerOptions& options)
     : transport_(transport),
       options_(options),
-      link_(std::make_shared<Responder::Link>()),
-      group_(transport.environment().domain, "rpc server", options.fiber_requests_max) {
+      link_(std::make_shared<Responder::Link>(options)),
+      group_(transport.environment().domain, "rpc server", SIZE_MAX) {
   ORRERY_ASSERT(transport_.server_ == nullptr);
   transport_.server_ = this;
   link_->transport = &transport_;
-  link_->total_queued_bytes_max = options.total_queued_bytes_max;
   RegisterDeferred(RpcOwnMethod::kEcho, "echo", [](const RpcContext&, Bytes request, Responder responder) {
     responder.Complete(std::move(request));
   });
@@ -205,7 +217,7 @@ bool RpcServer::Drain(Deadline deadline) {
   return link->idle.AwaitUntil(deadline, [&] { return link->deferred == 0; });
 }
 
-Status RpcServer::Admit(const Service* service, Endpoint from) const {
+Status RpcServer::Admit(const Service* service, Endpoint from, bool& reserved) const {
   RpcEnvironment& environment = transport_.environment();
   if (stopped_) return Status(StatusCode::kUnavailable, "the server is stopping");
   if (service == nullptr) return Status(StatusCode::kVersionMismatch, "no such rpc method");
@@ -216,8 +228,12 @@ Status RpcServer::Admit(const Service* service, Endpoint from) const {
   }
   const bool deferred = service->deferred != nullptr;
   const size_t parked = options_.parked_requests ? options_.parked_requests() : 0;
-  const size_t limit = options_.deferred_requests_max + parked;
-  if (deferred ? !link_->HasRoom({from.node, service->name}, limit, environment.scheduler.now()) : group_.full()) {
+  const size_t limit = options_.deferred_requests_max + parked + link_->deferred_reserve.taken();
+  const bool is_full = deferred ? link_->deferred >= limit : !HasFreeFiber();
+  reserved = is_full && options_.reserves_for_stores && !IsClientNode(from.node) &&
+             link_->ReserveOf(deferred).HasRoom(Hash64(service->name));
+  if (!reserved &&
+      (deferred ? !link_->HasRoom({from.node, service->name}, limit, environment.scheduler.now()) : is_full)) {
     ORRERY_PROBE(environment.probes, "rpc.server.too_many_requests");
     return Status(StatusCode::kBusy, std::string("too many requests under way for ") + service->name);
   }
@@ -236,7 +252,8 @@ void RpcServer::OnRequest(Endpoint from, const RpcRequestFrame& frame, Bytes mes
   ++link_->counts.requests;
   const auto found = services_.find(frame.method);
   const Service* service = found == services_.end() ? nullptr : &found->second;
-  if (Status refused = Admit(service, from); !refused.ok()) {
+  bool reserved = false;
+  if (Status refused = Admit(service, from, reserved); !refused.ok()) {
     if (refused.code() == StatusCode::kBusy) ++link_->counts.busy;
     if (refused.code() == StatusCode::kVersionMismatch) {
       ++link_->counts.unknown_methods;
@@ -262,12 +279,14 @@ void RpcServer::OnRequest(Endpoint from, const RpcRequestFrame& frame, Bytes mes
   }
   const bool deferred = service->deferred != nullptr;
   Responder responder(link_, from, frame.id, service->stats, deferred);
+  responder.reserved_ = reserved;
+  if (reserved) link_->ReserveOf(deferred).Take(Hash64(service->name));
   responder.charge_ = std::move(charge);
   if (options_.make_answer_check) responder.check_ = options_.make_answer_check(context);
   const RpcCallId id = frame.id;
   const size_t payload_size = frame.payload.size();
   message.erase(0, message.size() - payload_size);  // `frame` has lost its views.
-  if (deferred && (!kLargeRequestBytes.ReachedBy(payload_size) || group_.full())) {
+  if (deferred && (!kLargeRequestBytes.ReachedBy(payload_size) || !HasFreeFiber())) {
     return service->deferred(context, std::move(message), std::move(responder));
   }
   StartFiber(*service, id, context, std::move(message), std::move(responder));

@@ -50,6 +50,9 @@ struct RpcServerOptions {
   /// Is charged for each request of a client until its answer; kBusy if it refuses. What another store asks is charged
   /// there. May be null; outlives all responders.
   MemoryAccount* memory = nullptr;
+  /// Whether requests of stores get a MethodReserve beyond `fiber_requests_max` and `deferred_requests_max`. A server
+  /// whose handlers call stores needs one.
+  bool reserves_for_stores = false;
 };
 
 /// Never reset.
@@ -99,6 +102,7 @@ class Responder {
   RpcMethodStats* stats_ = nullptr;  ///< Lives with the link.
   Instant came_;
   bool deferred_ = false;
+  bool reserved_ = false;  ///< It has a place of a MethodReserve.
   MemoryAccount::Charge charge_;
   std::unique_ptr<RpcAnswerCheck> check_;  ///< May be null.
 };
@@ -152,8 +156,9 @@ class RpcServer {
   void OnRequest(Endpoint from, const RpcRequestFrame& frame, Bytes message);
   void StartFiber(const Service& service, const RpcCallId& id, const RpcContext& context, Bytes request,
                   Responder responder);
-  /// Ok, or why the request is not served.
-  Status Admit(const Service* service, Endpoint from) const;
+  /// Ok, or why the request is not served. Sets `reserved` if only a place of a reserve can serve it.
+  Status Admit(const Service* service, Endpoint from, bool& reserved) const;
+  bool HasFreeFiber() const { return group_.count() < options_.fiber_requests_max; }
 
   RpcTransport& transport_;
   RpcServerOptions options_;

@@ -143,6 +143,27 @@ TEST_CASE("RpcServer: above its bound requests are refused at once as busy") {
   CHECK(pair.probes.hits["rpc.server.too_many_requests"] == 5);
 }
 
+TEST_CASE("RpcServer: each method has a bounded reserve for stores, whose places are given back") {
+  Pair pair({}, {.fiber_requests_max = 2, .deferred_requests_max = 3, .reserves_for_stores = true});
+  for (int round = 0; round < 2; ++round) {
+    std::map<StatusCode, int> codes;
+    const auto ask = [&](RpcMethod method, int times) {
+      const auto count = [&](RpcReply reply) { ++codes[reply.status.code()]; };
+      for (int i = 0; i < times; ++i) pair.client.CallThen(kService, method, "", Deadline::Never(), count);
+      pair.Settle();
+    };
+    ask(TestMethod::kSlow, 5);
+    ask(TestMethod::kDeferred, 5);
+    CHECK(codes == std::map<StatusCode, int>{{StatusCode::kBusy, 3}});
+    ask(TestMethod::kUpper, 1);
+    ask(RpcOwnMethod::kEcho, 1);
+    CHECK(codes[StatusCode::kOk] == 2);
+    for (Responder& responder : std::exchange(pair.responders, {})) responder.Complete(Bytes("ok"));
+    pair.SettleWithTime();
+    CHECK(codes == std::map<StatusCode, int>{{StatusCode::kBusy, 3}, {StatusCode::kOk, 9}});
+  }
+}
+
 TEST_CASE("RpcServer: a caller that has been refused for long gets a reserved place, and the reserve is bounded") {
   Pair pair({}, {.deferred_requests_max = 3});
   const auto ask_after = [&](Duration wait) {

@@ -155,6 +155,7 @@ RawReader::Parts StoreServices::MakeRawParts() {
 RpcServerOptions StoreServices::MakeServerOptions() {
   RpcServerOptions options;
   options.deferred_requests_max = config_.options.requests_max;
+  options.reserves_for_stores = true;
   options.parked_requests = [this] {
     return data_.transactional().lock_waits().size() +
            (redis_coordination_ ? redis_coordination_->held_requests() : 0) + (feeds_ ? feeds_->requests() : 0);

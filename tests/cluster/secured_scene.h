@@ -14,8 +14,10 @@ namespace orrery {
 /// other (admin on "other/").
 class SecuredScene {
  public:
-  static void Tell(const std::function<void(SecuredScene&)>& story, bool serves_redis = false) {
-    Cluster cluster({.placement = true, .tikv_doors = true, .configure = [serves_redis](StoreConfig& config) {
+  static void Tell(const std::function<void(SecuredScene&)>& story, bool serves_redis = false,
+                   size_t requests_max = StoreOptions().requests_max) {
+    Cluster cluster({.placement = true, .tikv_doors = true, .configure = [=](StoreConfig& config) {
+                       config.options.requests_max = requests_max;
                        const std::string& tikv = config.doors.at(kTikvDoor);
                        if (serves_redis) config.doors[kRedisDoor] = tikv.substr(0, tikv.rfind(':')) + kRedisPort;
                        config.redis_password.clear();

@@ -53,7 +53,9 @@ TxnService::TxnService(const Parts& parts)
       reads_(runtime_, store_, leaders_, given_, traffic_, parts.rpc, parts.read_bytes_max),
       inspection_(reads_, leaders_, given_, parts.time),
       deletion_(runtime_, store_, leaders_, parts.serves_feeds),
-      requests_(parts.runtime.domain, "transactional requests", parts.requests_max) {}
+      requests_max_(parts.requests_max),
+      reserve_(parts.requests_max),
+      requests_(parts.runtime.domain, "transactional requests", SIZE_MAX) {}
 
 template <class Part, class Argument, class Request, class Response>
 void TxnService::Serve(const char* name, Handler<Part, Argument, Response> handler, const CallContext& call,
@@ -63,6 +65,7 @@ void TxnService::Serve(const char* name, Handler<Part, Argument, Response> handl
     Reply<Response> reply;
     std::shared_ptr<const Rights> limits;
     size_t answer_bytes_max;
+    std::optional<uint64_t> reserved_as = {};
   };
   const Instant now = runtime_.clock.Now();
   Deadline deadline = call.deadline.Earlier(Deadline::After(now, kPatienceMax.Get()));
@@ -74,31 +77,40 @@ void TxnService::Serve(const char* name, Handler<Part, Argument, Response> handl
                                           .reply = std::move(reply),
                                           .limits = LimitsOf(call),
                                           .answer_bytes_max = call.answer_bytes_max});
-  const bool spawned = requests_.TrySpawn(FiberName(name, ++served_), [this, name, handler, deadline, work] {
-    const StageTimes stages(runtime_.scheduler);
-    TxnCall at_work{.context = work->request.context(),
-                    .deadline = deadline,
-                    .keys = TxnKeys::Of(work->request.context()),
-                    .row_key = {},
-                    .limits = std::move(work->limits),
-                    .answer_bytes_max = work->answer_bytes_max};
-    Response response;
-    Status status = CheckIsolationLevel(work->request);
-    const uint64_t kind = Hash64(name);
-    if (status.ok()) status = kRequestErrors.Draw(kind);
-    if (status.ok()) status = (part<Part>().*handler)(at_work, work->request, response);
-    if (status.ok()) status = kRequestOutcomeErrors.Draw(kind);
-    if (!status.ok()) Refuse(at_work, status, response);
-    if (at_work.read.rows > 0) {
-      const Status again = controls_.split_for_read(at_work.read, status.code(), deadline);
-      if (!again.ok()) Refuse(at_work, again, response);
-    }
-    if (controls_.slow_log.IsSlow(stages.total())) {
-      controls_.slow_log.Write(fmt::format("{} in region {}", name, at_work.region().value()), stages.total(),
-                               stages.ToString());
-    }
-    work->reply(std::move(response));
-  });
+  bool has_room = requests_.count() < requests_max_ + reserve_.taken();
+  if (!has_room) {
+    // A user's request may wait for the same method, which a store then calls without limits (foreign_locks.cc).
+    const uint64_t kind = Hash64(name, work->limits == nullptr ? 0 : 1);
+    has_room = reserve_.HasRoom(kind);
+    if (has_room) reserve_.Take(work->reserved_as.emplace(kind));
+  }
+  const bool spawned =
+      has_room && requests_.TrySpawn(FiberName(name, ++served_), [this, name, handler, deadline, work] {
+        const StageTimes stages(runtime_.scheduler);
+        TxnCall at_work{.context = work->request.context(),
+                        .deadline = deadline,
+                        .keys = TxnKeys::Of(work->request.context()),
+                        .row_key = {},
+                        .limits = std::move(work->limits),
+                        .answer_bytes_max = work->answer_bytes_max};
+        Response response;
+        Status status = CheckIsolationLevel(work->request);
+        const uint64_t kind = Hash64(name);
+        if (status.ok()) status = kRequestErrors.Draw(kind);
+        if (status.ok()) status = (part<Part>().*handler)(at_work, work->request, response);
+        if (status.ok()) status = kRequestOutcomeErrors.Draw(kind);
+        if (!status.ok()) Refuse(at_work, status, response);
+        if (at_work.read.rows > 0) {
+          const Status again = controls_.split_for_read(at_work.read, status.code(), deadline);
+          if (!again.ok()) Refuse(at_work, again, response);
+        }
+        if (controls_.slow_log.IsSlow(stages.total())) {
+          controls_.slow_log.Write(fmt::format("{} in region {}", name, at_work.region().value()), stages.total(),
+                                   stages.ToString());
+        }
+        if (work->reserved_as) reserve_.GiveBack(*work->reserved_as);
+        work->reply(std::move(response));
+      });
   if (spawned) return;
   Response response;
   errorpb::Error& busy = *response.mutable_region_error();

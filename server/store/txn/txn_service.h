@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "runtime/fiber/task_group.h"
+#include "runtime/rpc/method_reserve.h"
 #include "server/store/txn/inspection.h"
 #include "server/store/txn/ranges.h"
 #include "server/store/txn/reads.h"
@@ -34,7 +35,7 @@ class TxnService {
     RpcClient* rpc;  ///< To ask the leaders of this store's followers; null: only leaders answer reads.
     txn::Leaders::GetTimestamp get_timestamp;  ///< Empty: there is no placement driver.
     txn::Deadlocks::Cluster waits;             ///< May be empty.
-    size_t requests_max;                       ///< In work at a time; beyond, busy.
+    size_t requests_max;                       ///< In work at a time; beyond it and a MethodReserve, busy.
     size_t read_bytes_max;                     ///< Of gets and scans in progress.
     RequestControls controls;
     const AccessControl* access = nullptr;  ///< Null, and the next empty, where access control is off.
@@ -146,6 +147,8 @@ class TxnService {
   TxnInspection inspection_;
   RangeDeletion deletion_;
   uint64_t served_ = 0;  ///< Names fibers.
+  size_t requests_max_;
+  MethodReserve reserve_;
   TaskGroup requests_;
 };
 
