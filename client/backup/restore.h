@@ -1,5 +1,6 @@
 #pragma once
 
+#include "api/region.h"
 #include "client/backup/cluster.h"
 
 namespace orrery::backup {
@@ -19,9 +20,9 @@ struct RestoreOptions {
   /// Only this keyspace of the backup, into `into`. Without it all, as KeyspaceMap::ByName says.
   std::optional<Keyspace> only = {};
   Keyspace into = {};
-  bool with_access = false;                    ///< Also restore users, roles and etcd's keys.
-  bool verify_first = true;                    ///< Read the whole backup once before the cluster is touched.
-  uint64_t region_bytes = uint64_t{48} << 20;  ///< Regions are made in advance for so many bytes each.
+  bool with_access = false;                        ///< Also restore users, roles and etcd's keys.
+  bool verify_first = true;                        ///< Read the whole backup once before the cluster is touched.
+  uint64_t region_bytes = kDefaultSplitBytes / 2;  ///< Regions are made in advance for so many bytes each.
   /// Told of events that an operator wants to know. Must not suspend. May be empty.
   std::function<void(const std::string&)> notice = {};
   bool advances_time = false;       ///< The cluster's time may be carried ahead to the backup's.

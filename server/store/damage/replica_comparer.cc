@@ -24,8 +24,8 @@ namespace {
 /// The other replicas and `ctl checksum` still ask for the hash.
 constexpr Duration kOutvotedExitDelay = seconds(1);
 constexpr size_t kComparisonsMax = 16;
-/// For the slowest voter to read a region.
-constexpr TunableDuration kComparisonTimeout("timeout.server.replica_comparison", seconds(60), milliseconds(10));
+/// For the slowest voter to read a region of the default size at 2 MiB/s.
+constexpr TunableDuration kComparisonTimeout("timeout.server.replica_comparison", minutes(5), milliseconds(10));
 
 RpcReply HashReply(LogIndex index, const StateHash& state) {
   clusterpb::StateHashResponse response;
