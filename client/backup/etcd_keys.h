@@ -13,7 +13,7 @@ Result<std::map<Bytes, Bytes>> ExportEtcdKeys(Cluster& cluster);
 Status SkipEtcdRevisions(Cluster& cluster);
 
 /// Writes `keys`, possibly in several revisions. It is safe to repeat. kNoSpace if they do not fit beside the cluster's
-/// own keys. Requires: cluster.pd(), and kEtcdClusterVersion.
+/// own keys. Requires: cluster.pd(), and Feature::kEtcd.
 Status ImportEtcdKeys(Cluster& cluster, const std::map<Bytes, Bytes>& keys);
 
 }  // namespace orrery::backup

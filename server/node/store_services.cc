@@ -135,9 +135,9 @@ RequestControls StoreServices::controls() {
           .admission = data_.admission(),
           .slow_log = slow_log_,
           .observer = observer,
-          .split_for_answer = [this](const Region& region, Deadline deadline) {
+          .split_for_read = [this](const ReadProgress& read, StatusCode outcome, Deadline deadline) {
             StoreAgent* const agent = driver_ ? driver_->agent() : nullptr;
-            return agent == nullptr ? Status::Ok() : agent->SplitForAnswer(region, deadline);
+            return agent == nullptr ? Status::Ok() : agent->SplitForRead(read, outcome, deadline);
           }};
 }
 
@@ -156,6 +156,7 @@ RawReader::Parts StoreServices::MakeRawParts() {
 RpcServerOptions StoreServices::MakeServerOptions() {
   RpcServerOptions options;
   options.deferred_requests_max = config_.options.requests_max;
+  options.reserves_for_stores = true;
   options.parked_requests = [this] {
     return data_.transactional().lock_waits().size() +
            (redis_coordination_ ? redis_coordination_->held_requests() : 0) + (feeds_ ? feeds_->requests() : 0);

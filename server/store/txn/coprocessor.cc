@@ -6,7 +6,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
-#include "server/store/txn/txn_service.h"
+#include "server/store/txn/reads.h"
 #include "txn/coprocessor/analyze.h"
 #include "txn/coprocessor/checksum.h"
 #include "txn/coprocessor/dag.h"
@@ -42,7 +42,7 @@ Bytes SerializeByChunk(tipb::SelectResponse& answer) {
 }  // namespace
 
 /// The pairs of a request's ranges, as its transaction sees them. Ends at the first lock in the way.
-class TxnService::RegionPairs final : public cop::PairSource {
+class TxnReads::RegionPairs final : public cop::PairSource {
  public:
   struct Progress {
     Bytes last_row;  ///< The row key that was read last; empty: none.
@@ -53,10 +53,10 @@ class TxnService::RegionPairs final : public cop::PairSource {
   /// They outlive it.
   struct Parts {
     Runtime& runtime;
-    const Call& call;
+    TxnCall& call;
     const RegionSnapshot& snapshot;
     const txn::ReadView& view;
-    const std::vector<Range>& ranges;
+    const std::vector<KeySpan>& ranges;
     kvrpcpb::LockInfo& lock;  ///< The one in the way.
     Progress& progress;
   };
@@ -94,6 +94,7 @@ class TxnService::RegionPairs final : public cop::PairSource {
         return Status(StatusCode::kConflict, "a key is locked");
       }
       ORRERY_ASSERT(row->commit <= parts_.view.at);
+      parts_.call.read.Count(parts_.snapshot.region(), row->row_key.size() + row->value.size());
       ORRERY_RETURN_IF_ERROR(reading_.Set(std::max(reading_.bytes(), row->value.size())));
       parts_.progress.last_row = std::move(row->row_key);
       return std::optional(
@@ -104,7 +105,7 @@ class TxnService::RegionPairs final : public cop::PairSource {
  private:
   bool NextRange() {
     if (next_ == parts_.ranges.size()) return false;
-    const Range& range = parts_.ranges[reverse_ ? parts_.ranges.size() - 1 - next_ : next_];
+    const KeySpan& range = parts_.ranges[reverse_ ? parts_.ranges.size() - 1 - next_ : next_];
     ++next_;
     YieldAfterWork(kWorkOfOpeningRange);
     scan_.emplace(parts_.snapshot, parts_.view,
@@ -121,13 +122,13 @@ class TxnService::RegionPairs final : public cop::PairSource {
   std::optional<txn::MvccScan> scan_;
 };
 
-Result<std::vector<TxnService::Range>> TxnService::RangesOf(Call& call, const coprocessor::Request& request) {
+Result<std::vector<KeySpan>> TxnReads::RangesOf(TxnCall& call, const coprocessor::Request& request) {
   if (request.ranges().empty()) return Status(StatusCode::kInvalidArgument, "the request has no ranges");
-  std::vector<Range> ranges;
+  std::vector<KeySpan> ranges;
   for (const coprocessor::KeyRange& range : request.ranges()) {
     YieldAfterWork();
     if (range.start() >= range.end()) return Status(StatusCode::kInvalidArgument, "a range is empty or reversed");
-    Range rows{.begin = call.keys.Row(range.start()), .end = call.keys.Row(range.end())};
+    KeySpan rows{.begin = call.keys.Row(range.start()), .end = call.keys.Row(range.end())};
     if (ranges.empty() || rows.begin >= ranges.back().end) {
       ranges.push_back(std::move(rows));
       continue;
@@ -143,7 +144,7 @@ Result<std::vector<TxnService::Range>> TxnService::RangesOf(Call& call, const co
   return ranges;
 }
 
-Status TxnService::Compute(Call& call, const coprocessor::Request& request, coprocessor::Response& response) {
+Status TxnReads::Compute(TxnCall& call, const coprocessor::Request& request, coprocessor::Response& response) {
   google::protobuf::Arena arena;
   const tipb::DAGRequest* dag = nullptr;
   tipb::AnalyzeReq analysis;
@@ -157,7 +158,7 @@ Status TxnService::Compute(Call& call, const coprocessor::Request& request, copr
   } else if (!(analyzes ? analysis.ParseFromString(request.data()) : checksum.ParseFromString(request.data()))) {
     return Status(StatusCode::kInvalidArgument, "the data is malformed");
   }
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<Range> ranges, RangesOf(call, request));
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<KeySpan> ranges, RangesOf(call, request));
   const uint64_t fallback =
       dag != nullptr ? dag->start_ts_fallback() : std::max(analysis.start_ts_fallback(), checksum.start_ts_fallback());
   ORRERY_ASSIGN_OR_RETURN(const txn::ReadView view,
@@ -193,11 +194,6 @@ Status TxnService::Compute(Call& call, const coprocessor::Request& request, copr
     return Status(StatusCode::kInvalidArgument,
                   "at the row " + Printable(progress.last_row) + ": " + std::string(status.message()));
   }
-  if (status.code() == StatusCode::kTooLarge || response.data().size() > kAnswerBytesMax) {
-    ORRERY_RETURN_IF_ERROR(controls_.split_for_answer(region, call.deadline));
-    // As a region error SQL servers would ask again.
-    return Status(StatusCode::kInvalidArgument, "[types:1038]Out of memory: the response is too large");
-  }
   const bool paged =
       request.paging_size() > 0 && dag != nullptr && cop::InPages(*dag) && response.other_error().empty();
   if (status.ok() && paged && !progress.ended && !progress.last_row.empty()) {
@@ -205,11 +201,13 @@ Status TxnService::Compute(Call& call, const coprocessor::Request& request, copr
     response.mutable_range()->set_start(progress.reverse ? last : request.ranges().begin()->start());
     response.mutable_range()->set_end(progress.reverse ? request.ranges().rbegin()->end() : last + '\0');
   }
-  return status;
+  if (response.ByteSizeLong() <= std::min(kAnswerBytesMax, call.answer_bytes_max)) return status;
+  response.clear_other_error();
+  return Status(StatusCode::kTooLarge, "Out of memory: the response is too large");
 }
 
-Status TxnService::ComputeDag(const tipb::DAGRequest& request, const cop::OpenPairs& open, uint64_t rows_max,
-                              coprocessor::Response& response) {
+Status TxnReads::ComputeDag(const tipb::DAGRequest& request, const cop::OpenPairs& open, uint64_t rows_max,
+                            coprocessor::Response& response) {
   const bool scarce = runtime_.probes.Buggify("server.txn.coprocessor_memory", 0.05);
   ORRERY_ASSIGN_OR_RETURN(tipb::SelectResponse answer,
                           cop::RunDag(request, open, scarce ? kScarceMemory : cop::kRequestMemoryMax, rows_max,
@@ -220,13 +218,14 @@ Status TxnService::ComputeDag(const tipb::DAGRequest& request, const cop::OpenPa
     response.set_other_error("[types:" + std::to_string(answer.error().code()) + "]" +
                              Printable(answer.error().msg(), SIZE_MAX));
   }
-  return Status::Ok();
+  const bool lacks_memory = answer.error().code() == static_cast<int32_t>(cop::SqlError::kOutOfMemory);
+  return lacks_memory ? Status(StatusCode::kTooLarge, answer.error().msg()) : Status::Ok();
 }
 
-Status TxnService::ComputeAnalysis(const tipb::AnalyzeReq& request, const cop::OpenPairs& open,
-                                   coprocessor::Response& response) {
+Status TxnReads::ComputeAnalysis(const tipb::AnalyzeReq& request, const cop::OpenPairs& open,
+                                 coprocessor::Response& response) {
   ORRERY_ASSIGN_OR_RETURN(*response.mutable_data(),
-                          cop::Analyze(request, open, runtime_.random.Split("analyze").Split(++served_)));
+                          cop::Analyze(request, open, runtime_.random.Split("analyze").Split(++analyses_)));
   return Status::Ok();
 }
 
