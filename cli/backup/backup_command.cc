@@ -239,13 +239,11 @@ Status ListBackups(Runtime& runtime, Repository& repository, const BackupArgumen
 }
 
 Status VerifyOne(Runtime& runtime, Repository& repository, const BackupArguments& arguments, const std::string& id) {
+  Status one;
   ORRERY_ASSIGN_OR_RETURN(const Manifest manifest, OffLoop(runtime, [&] {
-                            return id.empty() ? repository.LoadNewest() : repository.LoadFinished(id);
+                            return id.empty() ? repository.LoadNewest(one) : repository.LoadFinished(id);
                           }));
-  if (id.empty()) {
-    const Status one = OffLoop(runtime, [&] { return repository.CheckOneHistory(manifest.Subject()); });
-    if (!one.ok()) Print(stderr, "orrery: warning: `orrery restore` will ask: {}\n", EscapeLine(one.message()));
-  }
+  if (!one.ok()) Print(stderr, "orrery: warning: `orrery restore` will ask: {}\n", EscapeLine(one.message()));
   backup::JobOptions options = arguments.job;
   JobDisplay display(runtime, options);
   ORRERY_RETURN_IF_ERROR(backup::VerifyBackup(runtime, repository, manifest, options).Wrap("backup " + manifest.id));

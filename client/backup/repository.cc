@@ -33,6 +33,28 @@ Status DamagedChunk(const Chunk& chunk, std::string_view why) {
   return {StatusCode::kCorruption, fmt::format("{} {}", ObjectOf(chunk), why)};
 }
 
+/// Collects the histories of one subject from its manifests, which are added newest first.
+class HistoryList {
+ public:
+  void Add(const Manifest& manifest) {
+    if (!keys_.insert(manifest.HistoryKey()).second) return;
+    newest_ += fmt::format("{}{} (as of {}, {} rows)", newest_.empty() ? "" : ", ", manifest.id,
+                           UtcText(manifest.taken_ms), SizesOf(manifest).rows);
+  }
+  Status CheckOne(const std::string& location, const std::string& subject) const {
+    if (keys_.size() <= 1) return Status::Ok();
+    return {
+        StatusCode::kInvalidArgument,
+        fmt::format("{} holds {} histories of {}, which was created again, recovered or put back to an earlier state. "
+                    "Their newest backups are {}: choose a history by naming one of its backups with --backup",
+                    location, keys_.size(), subject, newest_)};
+  }
+
+ private:
+  std::set<std::string> keys_;
+  std::string newest_;
+};
+
 }  // namespace
 
 bool AreFinished(const std::set<std::string>& ids, const std::vector<BackupName>& names) {
@@ -65,8 +87,9 @@ Result<Manifest> Repository::Load(const BackupName& name) {
 
 Result<Manifest> Repository::LoadFinished(const std::string& id) {
   if (id.empty()) {
-    ORRERY_ASSIGN_OR_RETURN(Manifest newest, LoadNewest());
-    ORRERY_RETURN_IF_ERROR(CheckOneHistory(newest.Subject()));
+    Status one_history;
+    ORRERY_ASSIGN_OR_RETURN(Manifest newest, LoadNewest(one_history));
+    ORRERY_RETURN_IF_ERROR(one_history);
     return newest;
   }
   ORRERY_ASSIGN_OR_RETURN(const std::vector<BackupName> names, List());
@@ -76,42 +99,18 @@ Result<Manifest> Repository::LoadFinished(const std::string& id) {
   return Status(StatusCode::kNotFound, "backup " + id + " is unfinished: `orrery backup create` resumes it");
 }
 
-Result<Manifest> Repository::LoadNewest() {
+Result<Manifest> Repository::LoadNewest(Status& one_history) {
   ORRERY_ASSIGN_OR_RETURN(const std::vector<BackupName> names, List());
   const auto found = std::find_if(names.rbegin(), names.rend(), [](const BackupName& name) { return name.finished; });
   if (found == names.rend()) {
     return Status(StatusCode::kNotFound,
                   Describe() + (names.empty() ? " holds no backup" : " holds no finished backup"));
   }
-  ORRERY_ASSIGN_OR_RETURN(Manifest manifest, Load(*found));
-  ORRERY_RETURN_IF_ERROR(CheckOneSubject(names, manifest));
-  return manifest;
-}
-
-Status Repository::CheckOneHistory(const std::string& subject) {
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<BackupName> names, List());
-  std::set<std::string> histories;
-  std::string newest;
-  for (auto name = names.rbegin(); name != names.rend(); ++name) {
+  ORRERY_ASSIGN_OR_RETURN(Manifest newest, Load(*found));
+  HistoryList histories;
+  histories.Add(newest);
+  for (auto name = std::next(found); name != names.rend(); ++name) {
     if (!name->finished) continue;
-    const Result<Manifest> manifest = Load(*name);
-    if (manifest.code() == StatusCode::kCorruption || manifest.code() == StatusCode::kVersionMismatch) continue;
-    ORRERY_RETURN_IF_ERROR(manifest.status());
-    if (manifest->Subject() != subject || !histories.insert(manifest->HistoryKey()).second) continue;
-    newest += fmt::format("{}{} (as of {}, {} rows)", newest.empty() ? "" : ", ", name->id, UtcText(manifest->taken_ms),
-                          SizesOf(*manifest).rows);
-  }
-  if (histories.size() <= 1) return Status::Ok();
-  return {
-      StatusCode::kInvalidArgument,
-      fmt::format("{} holds {} histories of {}, which was created again, recovered or put back to an earlier state. "
-                  "Their newest backups are {}: choose a history by naming one of its backups with --backup",
-                  Describe(), histories.size(), subject, newest)};
-}
-
-Status Repository::CheckOneSubject(const std::vector<BackupName>& names, const Manifest& newest) {
-  for (auto name = names.rbegin(); name != names.rend(); ++name) {
-    if (!name->finished || name->id == newest.id) continue;
     const Result<Manifest> other = Load(*name);
     if (other.code() == StatusCode::kCorruption) continue;  // Nobody can mean that one.
     if (!other.ok()) {
@@ -120,12 +119,29 @@ Status Repository::CheckOneSubject(const std::vector<BackupName>& names, const M
                       "--backup {} does not ask",
                       name->id, newest.id));
     }
-    if (other->Subject() == newest.Subject()) continue;
-    return {StatusCode::kInvalidArgument,
-            fmt::format("{} holds backups of different data, such as {} of {} and {} of {}: name one with --backup",
-                        Describe(), newest.id, newest.Subject(), other->id, other->Subject())};
+    if (other->Subject() != newest.Subject()) {
+      return Status(
+          StatusCode::kInvalidArgument,
+          fmt::format("{} holds backups of different data, such as {} of {} and {} of {}: name one with --backup",
+                      Describe(), newest.id, newest.Subject(), other->id, other->Subject()));
+    }
+    histories.Add(*other);
   }
-  return Status::Ok();
+  one_history = histories.CheckOne(Describe(), newest.Subject());
+  return newest;
+}
+
+Status Repository::CheckOneHistory(const std::string& subject) {
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<BackupName> names, List());
+  HistoryList histories;
+  for (auto name = names.rbegin(); name != names.rend(); ++name) {
+    if (!name->finished) continue;
+    const Result<Manifest> manifest = Load(*name);
+    if (manifest.code() == StatusCode::kCorruption || manifest.code() == StatusCode::kVersionMismatch) continue;
+    ORRERY_RETURN_IF_ERROR(manifest.status());
+    if (manifest->Subject() == subject) histories.Add(*manifest);
+  }
+  return histories.CheckOne(Describe(), subject);
 }
 
 Status Repository::SaveUnfinished(const Manifest& manifest) {

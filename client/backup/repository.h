@@ -39,8 +39,9 @@ class Repository {
   /// A finished backup; the newest if `id` is empty. kNotFound says what there is instead. kInvalidArgument: `id` is
   /// empty, and the backups are not all of the same data and history.
   Result<Manifest> LoadFinished(const std::string& id);
-  /// As LoadFinished without an id, but of whichever history.
-  Result<Manifest> LoadNewest();
+  /// As LoadFinished without an id, but several histories are no error: `one_history` is set to what CheckOneHistory
+  /// would return. Reads each manifest once.
+  Result<Manifest> LoadNewest(Status& one_history);
   /// kInvalidArgument lists the histories of `subject` (Manifest::Subject), if there are several.
   Status CheckOneHistory(const std::string& subject);
   Status SaveUnfinished(const Manifest& manifest);
@@ -66,7 +67,6 @@ class Repository {
   /// Returns the compressed size. Requires: `out` has room for the worst case.
   Result<size_t> Compress(ByteView rows, std::span<char> out) const;
   Status RemoveObjects(const std::string& id, const std::vector<ObjectInfo>& chunks);
-  Status CheckOneSubject(const std::vector<BackupName>& names, const Manifest& newest);
   Status CheckNotNeeded(const std::vector<BackupName>& names, const std::string& id);
 
   ObjectStore& store_;
