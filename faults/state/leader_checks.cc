@@ -68,10 +68,9 @@ void CheckLeader(const Inspection& at, const Peer& leader) {
   CheckHandover(at, leader, lease);
   std::vector<std::pair<PeerId, uint64_t>> short_holds;
   for (const raft::Progress& progress : raft.progress()) {
-    const auto member = leader.members_.find(progress.peer);
-    if (progress.peer == leader.id() || member == leader.members_.end()) continue;
+    if (progress.peer == leader.id() || !leader.routes_.IsMember(progress.peer)) continue;
     // A store that is down is judged when it is back.
-    const std::optional<NodeLayers> layers = at.layers_of(member->second.life.store);
+    const std::optional<NodeLayers> layers = at.layers_of(leader.routes_.StoreOf(progress.peer).store);
     const Peer* const follower = layers ? layers->data.store().Find(leader.region_id()) : nullptr;
     if (follower == nullptr || follower->id() != progress.peer || follower->stopped()) continue;
     // A later leader may have replaced its entries.
@@ -92,7 +91,7 @@ void CheckLeader(const Inspection& at, const Peer& leader) {
 void CheckSleeper(const Inspection& at, const Peer& leader) {
   const raft::Raft& raft = leader.raft();
   const auto is_heard = [&leader](PeerId peer) {
-    return peer == leader.id() || leader.context_.contacts.IsWell(leader.members_.at(peer).life);
+    return peer == leader.id() || leader.context_.contacts.IsWell(leader.routes_.members().at(peer));
   };
   const auto is_left_behind = [&](const raft::Progress& member) {
     const bool has_all = member.state == raft::ProgressState::kReplicate && member.match == raft.log().last_index();

@@ -53,15 +53,15 @@ void CheckListed(const Inspection& at, const Store& store, const Peer& peer, boo
 /// Work on the disk that was begun, before a restart or since, has a fiber that finishes it.
 void CheckUnfinishedWork(const Inspection& at, const Store& store, size_t installing) {
   size_t clearing = 0;
-  for (const auto& [region, tombstone] : store.tombstones_) clearing += tombstone.clearing ? 1 : 0;
+  for (const auto& [region, tombstone] : store.tombstones()) clearing += tombstone.clearing ? 1 : 0;
   const size_t helpers = store.helpers_.fibers_.count();
-  at.rules.Held("uncleared-replicas", clearing + store.leaving_.size(), helpers);
+  at.rules.Held("uncleared-replicas", clearing + store.removals_.leaving_.size(), helpers);
   at.rules.Held("installing-replicas", installing, helpers);
   size_t owned = 0;
   AscendingLookup logs(store.parts_.logs.groups_);
   for (const auto& [region, begin] : store.ranges_.begins_) {
     // A founder has its log and its range before its first batch is durable, and is a replica only then.
-    owned += logs.Find(region) != nullptr || store.leaving_.contains(region) ? 1 : 0;
+    owned += logs.Find(region) != nullptr || store.removals_.leaving_.contains(region) ? 1 : 0;
   }
   at.rules.HeldExactly("claimed-ranges", store.ranges_.by_begin_.size(), owned);
 }

@@ -439,7 +439,8 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: replicas and logs") {
   CHECK(With(peer().announced_, false) == "state-derived/raw-leaderships");
   CHECK(With(peer().applied_term_, Term(kHuge)) == "state-derived/leadership-term");
   CHECK(With(data().transactional().led_, {}) == "state-derived/txn-leaderships");
-  CHECK(With(store().tombstones_, {{RegionId(kHuge), {.clearing = true}}}) == "state-held/uncleared-replicas");
+  CHECK(With(store().removals_.tombstones_, {{RegionId(kHuge), {.clearing = true}}}) ==
+        "state-held/uncleared-replicas");
   CHECK(With(peer().installing_, true) == "state-held/installing-replicas");
   CHECK(WithEntry(store().ranges_.by_begin_, "nobody's") == "state-held/claimed-ranges");
   CHECK(With(data().directory().committer().queue_bytes_, kHuge) == "state-held/commit-queue-bytes");

@@ -15,7 +15,7 @@ orrery_library(orrery_region
     follower_watch.cc sleep.cc apply_queue.cc row_portions.cc log_retention.cc old_entries.cc
     state_hash.cc snapshot_message.cc snapshot_sender.cc snapshot_receiver.cc
     store.cc store_messages.cc store_snapshots.cc store_destroy.cc store_sleep.cc change_members.cc
-    merge_region.cc store_merge.cc
+    merge_region.cc store_merge.cc snapshot_queues.cc replica_removals.cc
   LIBRARIES orrery_region_values orrery_storage orrery_fiber orrery_runtime)
 
 orrery_library(orrery_error_reply SOURCES error_reply.cc LIBRARIES orrery_region orrery_kv_api orrery_rpc)

@@ -28,7 +28,7 @@ uint64_t HashEntry(const raft::Entry& entry) {
 
 /// Who was removed waits to be destroyed. Others may have split the region since: it founds no child.
 bool Peer::MayApply() const {
-  return !stopped_ && !installing_ && (!initialised() || members_.count(id()) > 0);
+  return !stopped_ && !installing_ && (!initialised() || routes_.IsMember(id()));
 }
 
 /// Nobody waits for a follower's plain commands, so it applies many in one batch.

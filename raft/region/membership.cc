@@ -18,24 +18,23 @@ constexpr uint32_t kUnheardElections = 5;
 
 /// conf() is in force as of applied_.
 void Peer::AdoptConf(LogIndex since) {
-  const std::map<PeerId, PeerAddress> before = std::move(members_);
-  members_.clear();
+  PeerRoutes::Stores members;
   conf_since_ = since;
   for (const raft::Member& member : conf().members) {
-    Result<PeerAddress> address = DecodePeerAddress(member.context.view());
+    const Result<PeerAddress> address = DecodePeerAddress(member.context.view());
     if (!address.ok()) return StopStore(address.status().Wrap("region " + ToString(region_id()) + ", membership"));
     // Where there is a placement driver, addresses are its business.
     if (!address->address.empty()) context_.runtime.addresses.Set(NodeIdOf(address->life.store), address->address);
-    members_[member.peer] = *std::move(address);
+    members[member.peer] = address->life;
   }
-  for (const auto& [peer, address] : before) {
-    if (members_.count(peer) > 0 || peer == id()) continue;
-    routes_[peer] = address.life;  // What it was promised may still wait for the disk.
+  for (const auto& [peer, life] : routes_.ReplaceMembers(std::move(members))) {
+    if (routes_.IsMember(peer) || peer == id()) continue;
+    routes_.AddStranger(peer, life);  // What it was promised may still wait for the disk.
     ORRERY_LOG(context_.runtime.log, LogLevel::kInfo, "region", "region {}: peer {} on store {} was removed",
-               region_id().value(), peer.value(), address.life.store.value());
-    if (is_leader()) context_.transport.SendRemoved(address.life, region_id(), peer);
+               region_id().value(), peer.value(), life.store.value());
+    if (is_leader()) context_.transport.SendRemoved(life, region_id(), peer);
   }
-  if (initialised() && members_.count(id()) == 0) {
+  if (initialised() && !routes_.IsMember(id())) {
     ORRERY_PROBE(context_.runtime.probes, "region.member.removed_by_log");
     host_.WantDestroyed(*this);
   }
@@ -45,9 +44,8 @@ void Peer::AdoptConf(LogIndex since) {
 /// has another one, and must not speak for the peer it was. Strangers from the future are heard (they may lead);
 /// strangers from the past are told.
 bool Peer::SenderIsKnown(const StoreLife& from, const raft::Message& message) {
-  const auto member = members_.find(message.from);
-  if (member != members_.end()) {
-    if (member->second.life == from) return true;
+  if (routes_.IsMember(message.from)) {
+    if (routes_.StoreOf(message.from) == from) return true;
     ORRERY_PROBE(context_.runtime.probes, "region.member.wrong_life");
     return false;
   }
@@ -56,13 +54,13 @@ bool Peer::SenderIsKnown(const StoreLife& from, const raft::Message& message) {
     context_.transport.SendRemoved(from, region_id(), message.from);
     return false;
   }
-  routes_[message.from] = from;
+  routes_.AddStranger(message.from, from);
   return true;
 }
 
 /// It was a member once, and is none as of applied_.
 bool Peer::WasRemoved(PeerId peer) const {
-  return initialised() && !members_.contains(peer) && AddedAt(peer) <= applied_;
+  return initialised() && !routes_.IsMember(peer) && AddedAt(peer) <= applied_;
 }
 
 /// A voter that was removed while its store could not be reached campaigns, and so is told. A learner is silent, and
@@ -75,7 +73,7 @@ void Peer::AskWhetherRemoved() {
   ORRERY_PROBE(context_.runtime.probes, "region.member.asks_whether_removed");
   AskMembersWhetherRemoved(region_);
   if (initialised()) return;
-  if (routes_.empty()) ORRERY_PROBE(context_.runtime.probes, "region.member.asks_after_restart");
+  if (!routes_.has_strangers()) ORRERY_PROBE(context_.runtime.probes, "region.member.asks_after_restart");
   for (const auto& [store, incarnation] : context_.contacts.senders()) {
     context_.transport.SendQuestion(StoreLife{store, incarnation}, region_id(), id());
   }
@@ -90,14 +88,6 @@ void Peer::AskMembersWhetherRemoved(const Region& known) {
 
 void Peer::OnQuestion(const StoreLife& from, PeerId asks) {
   if (!stopped_ && WasRemoved(asks)) context_.transport.SendRemoved(from, region_id(), asks);
-}
-
-/// Raft speaks to members, and answers those it heard.
-const StoreLife& Peer::RouteTo(PeerId peer) const {
-  if (const auto member = members_.find(peer); member != members_.end()) return member->second.life;
-  const auto route = routes_.find(peer);
-  ORRERY_ASSERT_THAT(route != routes_.end(), "peer " + ToString(peer) + " is no member and never spoke");
-  return route->second;
 }
 
 void Peer::OnRemovedNotice() {
@@ -162,9 +152,7 @@ PeerId Peer::BestTransferTarget() const {
 
 LeaderHint Peer::Leader() const {
   LeaderHint hint{.term = raft_->term()};
-  const auto leader = members_.find(raft_->leader());
-  if (leader == members_.end()) return hint;
-  hint.store = leader->second.life.store;
+  if (routes_.IsMember(raft_->leader())) hint.store = routes_.StoreOf(raft_->leader()).store;
   return hint;
 }
 

@@ -76,9 +76,8 @@ void Peer::SetRegion() {
   shared_region_.reset();
   region_ =
       Region{.id = region_id(), .epoch = record_.epoch, .begin = record_.begin, .end = record_.end, .members = {}};
-  for (const auto& [peer, address] : members_) {
-    region_.members.push_back(
-        RegionMember{.peer = peer, .life = address.life, .learner = record_.conf.IsLearner(peer)});
+  for (const auto& [peer, life] : routes_.members()) {
+    region_.members.push_back(RegionMember{.peer = peer, .life = life, .learner = record_.conf.IsLearner(peer)});
   }
   if (context_.observer == nullptr) return;
   context_.observer->OnRegion(region_, id());
@@ -91,7 +90,9 @@ void Peer::Tick() {
   proposals_.StopGathering();
   apply_queue_.MakeDue();
   storage_.old_entries().Tick();
-  RepeatVoteRequests();
+  const std::span<const raft::Message> repeated = vote_resender_.Tick(*raft_, context_.raft.heartbeat_ticks);
+  if (!repeated.empty()) ORRERY_PROBE(context_.runtime.probes, "region.election.request_repeated");
+  for (const raft::Message& request : repeated) SendOne(request);
   AskWhetherRemoved();
   if (!SplitIsStuck()) unsettled_ticks_ = SplitSettled() ? 0 : unsettled_ticks_ + 1;
   TickLogGc();

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <concepts>
-#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -16,12 +15,14 @@
 #include "raft/region/leadership.h"
 #include "raft/region/log_retention.h"
 #include "raft/region/options.h"
+#include "raft/region/peer_routes.h"
 #include "raft/region/proposals.h"
 #include "raft/region/reads.h"
 #include "raft/region/sleep.h"
 #include "raft/region/split.h"
 #include "raft/region/state_hash.h"
 #include "raft/region/state_machine.h"
+#include "raft/region/vote_resender.h"
 #include "runtime/base/time.h"
 #include "runtime/fiber/wait_queue.h"
 #include "storage/committer.h"
@@ -306,7 +307,6 @@ class Peer final : public Leadership {
   void EndLeadership();
 
   // ready.cc
-  void RepeatVoteRequests();
   void TakeOneReady(WriteBatch& batch, std::vector<PersistTicket>& tickets);
   void OnSoftState(const raft::SoftState& state);
   void StepDown();
@@ -365,7 +365,6 @@ class Peer final : public Leadership {
   bool SenderIsKnown(const StoreLife& from, const raft::Message& message);
   bool WasRemoved(PeerId peer) const;
   void AskWhetherRemoved();
-  const StoreLife& RouteTo(PeerId peer) const;
 
   // log_gc.cc
   void TickLogGc();
@@ -388,8 +387,7 @@ class Peer final : public Leadership {
   Proposals proposals_;
   Reads reads_;
   SleepState sleep_;
-  std::vector<raft::Message> vote_requests_;  ///< Sent, and perhaps of an election that is still open.
-  uint32_t vote_request_ticks_ = 0;           ///< Since they were last sent.
+  VoteResender vote_resender_;
   ApplyQueue apply_queue_;
   WaitQueue applied_waiters_{"peer: applied"};
   LogRetention retention_;
@@ -403,10 +401,9 @@ class Peer final : public Leadership {
   Term noted_term_;  ///< The last one that ChangedRegions has heard of.
   LogIndex conf_since_;
   MergeState merge_;
-  std::map<PeerId, PeerAddress> members_;
-  std::map<PeerId, StoreLife> routes_;  ///< Of peers that wrote to us from no configuration we know, or were members.
-  uint8_t periodic_kinds_ = 0;          ///< One bit for each RegionCommandKind that ProposePeriodic has under way.
-  bool announced_ = false;              ///< The listener knows of this leadership.
+  PeerRoutes routes_;
+  uint8_t periodic_kinds_ = 0;  ///< One bit for each RegionCommandKind that ProposePeriodic has under way.
+  bool announced_ = false;      ///< The listener knows of this leadership.
 
   raft::ReadyNumber persisted_;   ///< The last one Raft was told of.
   uint32_t unheard_ticks_ = 0;    ///< Of a learner: since anybody last spoke to it.

@@ -36,8 +36,8 @@ void Peer::Step(const StoreLife& from, const raft::Message& message) {
 void Peer::ReportUnreachable(StoreId store) {
   // Asleep, it has nothing in flight, and would never probe the member again: it would count as lagging for good.
   if (stopped_ || asleep()) return;
-  for (const auto& [peer, address] : members_) {
-    if (address.life.store == store && peer != id()) raft_->ReportUnreachable(peer);
+  for (const auto& [peer, life] : routes_.members()) {
+    if (life.store == store && peer != id()) raft_->ReportUnreachable(peer);
   }
   AfterStep();
 }
@@ -168,23 +168,8 @@ void Peer::StepDown() {
 void Peer::SendAll(const std::vector<raft::Message>& messages) {
   for (const raft::Message& message : messages) {
     SendOne(message);
-    const auto* request = std::get_if<raft::VoteRequest>(&message.body);
-    if (request == nullptr || request->pre_vote) continue;
-    vote_requests_.push_back(message);
-    vote_request_ticks_ = 0;
+    vote_resender_.OnSent(message);
   }
-}
-
-/// Otherwise one lost request or vote costs a whole election. To Raft these are duplicates made by the network.
-void Peer::RepeatVoteRequests() {
-  if (raft_->role() != raft::Role::kCandidate) vote_requests_ = std::vector<raft::Message>();
-  std::erase_if(vote_requests_, [this](const raft::Message& request) {
-    return request.term != raft_->term() || !raft_->conf().IsVoter(request.to);
-  });
-  if (vote_requests_.empty() || ++vote_request_ticks_ <= context_.raft.heartbeat_ticks) return;
-  vote_request_ticks_ = 0;
-  ORRERY_PROBE(context_.runtime.probes, "region.election.request_repeated");
-  for (const raft::Message& request : vote_requests_) SendOne(request);
 }
 
 void Peer::SendOne(const raft::Message& message) {
@@ -200,9 +185,9 @@ void Peer::SendOne(const raft::Message& message) {
   const bool asks_founder = std::holds_alternative<raft::VoteRequest>(message.body) &&
                             AddedAt(message.to) == LogIndex() && region_.epoch.version > 1;
   if (asks_founder || (from_leader && MayBeUnknown(message.to))) {
-    return context_.transport.Introduce(RouteTo(message.to), region_, message);
+    return context_.transport.Introduce(routes_.StoreOf(message.to), region_, message);
   }
-  context_.transport.Send(RouteTo(message.to), region_id(), message);
+  context_.transport.Send(routes_.StoreOf(message.to), region_id(), message);
 }
 
 /// Whether the peer never acknowledged anything to this leader: it may not exist yet.

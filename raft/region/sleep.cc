@@ -33,15 +33,14 @@ bool Peer::IsIdle() const {
   if (merge_.role != MergeRole::kNone) return false;
   if (apply_queue_.has_entries() || !settled() || proposals_.any() || reads_.any()) return false;
   std::vector<PeerId> absent;
-  for (const auto& [peer, address] : members_) {
+  for (const auto& [peer, life] : routes_.members()) {
     if (is_leader() && IsAbsent(peer)) absent.push_back(peer);
   }
   return raft_->IsAtRest(absent);
 }
 
 bool Peer::IsAbsent(PeerId member) const {
-  const auto found = members_.find(member);
-  return member != id() && found != members_.end() && context_.contacts.IsSilent(found->second.life);
+  return member != id() && routes_.IsMember(member) && context_.contacts.IsSilent(routes_.StoreOf(member));
 }
 
 bool Peer::IsInTouch(const raft::Progress& member) const {
@@ -51,8 +50,8 @@ bool Peer::IsInTouch(const raft::Progress& member) const {
 /// A leader with nothing to do needs to know which stores are there, also of those that it has never heard.
 void Peer::WatchMembers() {
   if (region_id() == kPdRegion) return;
-  for (const auto& [peer, address] : members_) {
-    if (peer != id()) context_.contacts.Expect(address.life);
+  for (const auto& [peer, life] : routes_.members()) {
+    if (peer != id()) context_.contacts.Expect(life);
   }
 }
 
@@ -60,7 +59,7 @@ void Peer::WatchMembers() {
 void Peer::WakeByMessage(PeerId from) {
   Wake(WakeCause::kMessage);
   const PeerId leader = raft_->leader();
-  if (!is_leader() && from != leader && members_.contains(leader)) SendSleepNote(EnvelopeItemKind::kWake, leader, 0);
+  if (!is_leader() && from != leader && routes_.IsMember(leader)) SendSleepNote(EnvelopeItemKind::kWake, leader, 0);
 }
 
 /// The question leaves in this turn, behind the heartbeats that have just begun.
@@ -70,16 +69,14 @@ void Peer::AskToSleep() {
 }
 
 void Peer::OnAskedToSleep(const StoreLife& from, const SleepNote& note) {
-  const auto leader = members_.find(note.from);
-  if (stopped_ || leader == members_.end() || leader->second.life != from) return;
+  if (stopped_ || !routes_.IsMemberOn(note.from, from)) return;
   context_.contacts.Watch(from, note.boot);
   sleep_.asked = note;
   host_.MarkDirty(*this);
 }
 
 bool Peer::OnMemberAsleep(const StoreLife& from, const SleepNote& note) {
-  const auto member = members_.find(note.from);
-  if (member == members_.end() || member->second.life != from) return false;
+  if (!routes_.IsMemberOn(note.from, from)) return false;
   if (stopped_ || !is_leader() || raft_->term() != note.term) return false;
   if (!sleep_.question || sleep_.question->round != note.round) return true;  // If it is awake, its heartbeats wake.
   if (!sleep_.question->HasAgreed(note.from)) sleep_.question->agreed.push_back(note.from);
@@ -109,10 +106,10 @@ void Peer::SettleLeadersSleep() {
   }
   const bool ask = !std::exchange(question->sent, true);
   bool all = true;
-  for (const auto& [peer, address] : members_) {
+  for (const auto& [peer, life] : routes_.members()) {
     if (peer == id()) continue;
     if (ask) SendSleepNote(EnvelopeItemKind::kSleep, peer, question->round);
-    all = all && (IsAbsent(peer) || (question->HasAgreed(peer) && context_.contacts.IsWell(address.life)));
+    all = all && (IsAbsent(peer) || (question->HasAgreed(peer) && context_.contacts.IsWell(life)));
   }
   if (all && IsIdle()) FallAsleep();
 }
@@ -121,7 +118,7 @@ void Peer::FallAsleep() {
   if (asleep()) return;
   if (is_leader()) {
     ORRERY_PROBE(context_.runtime.probes, "region.sleep.leader");
-    if (std::ranges::any_of(members_, [this](const auto& member) { return IsAbsent(member.first); })) {
+    if (std::ranges::any_of(routes_.members(), [this](const auto& member) { return IsAbsent(member.first); })) {
       ORRERY_PROBE(context_.runtime.probes, "region.sleep.without_member");
     }
   } else {
@@ -142,26 +139,23 @@ void Peer::SendSleepNote(EnvelopeItemKind kind, PeerId to, uint64_t round) {
                        .round = round,
                        .last = raft_->log().last_index(),
                        .boot = context_.boot};
-  context_.transport.SendNote(RouteTo(to), kind, region_id(), note);
+  context_.transport.SendNote(routes_.StoreOf(to), kind, region_id(), note);
 }
 
 void Peer::ConfirmSleep() {
-  if (!asleep() || is_leader() || !members_.contains(raft_->leader())) return;
+  if (!asleep() || is_leader() || !routes_.IsMember(raft_->leader())) return;
   SendSleepNote(EnvelopeItemKind::kAsleep, raft_->leader(), 0);
 }
 
 void Peer::OnOtherAwake(const SleepNote& note) {
   if (raft_->leader() == note.from) Wake(WakeCause::kNoSleeper);
-  if (is_leader() && asleep() && members_.contains(note.from)) Wake(WakeCause::kMessage);
+  if (is_leader() && asleep() && routes_.IsMember(note.from)) Wake(WakeCause::kMessage);
 }
 
 void Peer::OnStoreChanged(const StoreLife& store, WakeCause cause) {
   if (stopped_) return;
-  const auto lives_there = [&](PeerId peer) {
-    const auto member = members_.find(peer);
-    return member != members_.end() && member->second.life == store;
-  };
-  const bool concerned = is_leader() ? region_.MemberOn(store.store) != nullptr : lives_there(raft_->leader());
+  const bool concerned =
+      is_leader() ? region_.MemberOn(store.store) != nullptr : routes_.IsMemberOn(raft_->leader(), store);
   if (!concerned) return;
   if (!asleep()) return sleep_.question.reset();  // What the store agreed to is over.
   Wake(cause);

@@ -12,10 +12,12 @@
 #include "raft/region/inbox.h"
 #include "raft/region/peer.h"
 #include "raft/region/range_index.h"
+#include "raft/region/replica_removals.h"
+#include "raft/region/snapshot_queues.h"
 #include "raft/region/snapshot_receiver.h"
-#include "raft/region/snapshot_sender.h"
 #include "raft/region/state_hash.h"
 #include "raft/region/store_contacts.h"
+#include "raft/region/store_sleep.h"
 #include "raft/region/synced_regions.h"
 #include "raft/region/transport.h"
 #include "runtime/base/indexed_map.h"
@@ -25,20 +27,6 @@
 #include "runtime/fiber/wait_queue.h"
 
 namespace orrery {
-
-/// What is left of a replica that this store has given up.
-struct Tombstone {
-  /// As `peer`: the region was merged away, and its rows belong to another one.
-  static constexpr PeerId kMerged{UINT64_MAX};
-
-  PeerId peer;  ///< The largest one that there was.
-  /// Its rows are still being cleared: those of this range.
-  bool clearing = false;
-  Bytes begin;
-  Bytes end;
-};
-Bytes EncodeTombstone(const Tombstone& tombstone);
-Result<Tombstone> DecodeTombstone(ByteView bytes);
 
 /// Log entries, or a chunk of a snapshot, that have arrived for a replica.
 struct ReplicaInput {
@@ -95,7 +83,7 @@ class Store final : private RaftTransport::Listener,
   /// nullptr if this store has no replica of the region. Dies with the next suspension.
   Peer* Find(RegionId region);
   const std::map<RegionId, std::unique_ptr<Peer>>& peers() const { return peers_.ordered(); }
-  const std::map<RegionId, Tombstone>& tombstones() const { return tombstones_; }
+  const std::map<RegionId, Tombstone>& tombstones() const { return removals_.tombstones(); }
   /// The replica that holds `row_key`; nullptr if none does. Dies with the next suspension.
   Peer* FindByKey(ByteView row_key);
   /// What this store knows of the regions that have a key in [begin, end), by key: for answers to those who are behind.
@@ -141,11 +129,6 @@ class Store final : private RaftTransport::Listener,
     StoreLife from;
     raft::Message message;
   };
-  struct StagedSnapshot {
-    RegionId region;
-    StoreLife from;
-    raft::Message install;
-  };
 
   // RaftTransport::Listener, Receiver (Channel::kSnapshot): take note.
   void OnFrame(Bytes frame) override;
@@ -155,7 +138,7 @@ class Store final : private RaftTransport::Listener,
 
   // PeerHost
   void MarkDirty(Peer& peer) override;
-  void WantSnapshotSent(Peer& peer, const raft::Message& request) override;
+  void WantSnapshotSent(Peer& peer, const raft::Message& request) override { snapshots_.WantSent(peer, request); }
   void WantFetched(Peer& peer, const OldEntries::Wish& wish) override;
   void WantInstalled(Peer& peer, raft::Ready ready) override;
   void WantDestroyed(Peer& peer) override;
@@ -177,11 +160,11 @@ class Store final : private RaftTransport::Listener,
 
   // store.cc
   Status CreateFounder(const Region& region, PeerId self, const raft::ConfState& conf, WriteBatch batch);
-  Status LoadTombstones();
   void Run();
   void Wake();
   bool HasInput() const;
   void TakeInput();
+  bool Ticks() const { return !ticking_.empty() || !contacts_.empty(); }
   void TickIfDue();
   void Turn();
   std::vector<RegionId> TakeDirty();
@@ -200,33 +183,10 @@ class Store final : private RaftTransport::Listener,
   bool MayCreate(const Region& region, PeerId id) const;
   void KeepEarly(const StoreLife& from, const EnvelopeItem& item, const raft::Message& message);
 
-  // store_sleep.cc
-  bool Ticks() const { return !ticking_.empty() || !contacts_.empty(); }
-  void DispatchNote(const StoreLife& from, const EnvelopeItem& item);
-  void OnStoreChanged(const StoreLife& store, WakeCause cause);
-  void TickContacts();
-  void ConfirmSleep();
-  void SendPresence();
-
   // store_snapshots.cc
-  void BeginSnapshotSends();
-  void OnSnapshotEnded(RegionId region, PeerId to, const SnapshotSender::Outcome& outcome);
   void StepStaged();
   bool MayInstall(const Peer& peer, const KeyRange& keys);
   void Install(RegionId region, raft::Ready ready, RegionId absorbed);
-
-  // store_merge.cc
-  Peer* FrozenSource(const MergeAttempt& attempt);
-  Peer* SourceWithin(const Peer& target, ByteView begin);
-  bool IsBeingAbsorbed(const Peer& source);
-  void RetireSource(Peer& source);
-  bool WasMerged(RegionId region) const;
-  void DestroyMerged(RegionId region);
-
-  // store_destroy.cc
-  void DestroyPeers();
-  void DestroyPeer(RegionId region);
-  void ClearRows(RegionId region, const Tombstone& tombstone);
   struct Hashed {
     RegionId region;
     PeerId peer;
@@ -234,6 +194,17 @@ class Store final : private RaftTransport::Listener,
   };
   void HashInBackground(const Hashed& what, const std::vector<KeyRange>& rows, const Bytes& extras,
                         std::unique_ptr<EngineSnapshot> snapshot);
+
+  // store_merge.cc
+  Peer* FrozenSource(const MergeAttempt& attempt);
+  Peer* SourceWithin(const Peer& target, ByteView begin);
+  bool IsBeingAbsorbed(const Peer& source);
+  void RetireSource(Peer& source);
+  void DestroyMerged(RegionId region);
+
+  // store_destroy.cc
+  void DestroyPeers();
+  void DestroyPeer(RegionId region);
 
   StoreParts parts_;
   RaftTransport transport_;
@@ -243,44 +214,34 @@ class Store final : private RaftTransport::Listener,
   ChangedRegions changed_regions_;
   StoreContext context_;
   IndexedMap<RegionId, std::unique_ptr<Peer>> peers_;
-  RangeIndex ranges_;                         ///< Of replicas, claimed ones too, and of rows that are being cleared.
-  std::map<RegionId, Tombstone> tombstones_;  ///< Of replicas given up.
-  std::map<RegionId, Term> handed_over_;      ///< Since the store stops: what it led, and in which term.
-  std::set<RegionId> leaving_;                ///< Destroyed, but rows of theirs are still there.
+  RangeIndex ranges_;                     ///< Of replicas, claimed ones too, and of rows that are being cleared.
+  std::map<RegionId, Term> handed_over_;  ///< Since the store stops: what it led, and in which term.
   /// The last vote request for each child whose parent has not applied the split here.
   std::map<RegionId, EarlyMessage> early_;
 
   // Input, in order of arrival.
   Inbox frames_;
-  Inbox snapshot_messages_;
   std::set<StoreId> unreachable_;
   std::vector<PersistTicket> persisted_;
-  std::vector<StagedSnapshot> staged_;
   std::vector<RegionId> dirty_;  ///< In no order, and some several times.
   std::set<RegionId> ticking_;
   std::set<RegionId> merging_;
-  std::set<RegionId> to_destroy_;
-  std::vector<std::pair<RegionId, raft::Message>> snapshots_wanted_;
 
   WriteBatch carried_;                     ///< For the next batch: records of peers that were just created.
   std::optional<Submission> unsubmitted_;  ///< The committer's queue was full.
-  /// Wanted, and waiting for their regions to write the last portion of a batch.
-  std::vector<std::pair<RegionId, raft::Message>> snapshots_postponed_;
-  std::set<RegionId> blocked_;  ///< What they applied waits for the engine's memory.
+  std::set<RegionId> blocked_;             ///< What they applied waits for the engine's memory.
   Instant next_tick_ = Instant::Min();
-  bool asks_presence_ = false;           ///< Of all contacts_, in the next turn.
-  std::vector<StoreLife> presence_for_;  ///< They have asked.
-  uint64_t confirm_credit_ = 0;
-  RegionId confirmed_;  ///< The last one whose sleep was confirmed.
+  StoreSleep sleep_{*this, context_};
   uint64_t turns_ = 0;
   SyncedRegions synced_regions_;
   Mutex initialising_;
 
   WaitQueue wake_{"store loop"};
   bool awake_ = false;
-  SnapshotSender sender_;
+  SnapshotQueues snapshots_{*this};
   SnapshotReceiver receiver_;
   HelperQueue helpers_;  ///< Installs and destructions.
+  ReplicaRemovals removals_{parts_, ranges_, helpers_, [this] { Wake(); }};
   HelperQueue fetches_;  ///< Of old entries.
   TaskGroup hashes_;
   size_t checksums_ = 0;  ///< Under way.

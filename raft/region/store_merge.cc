@@ -59,16 +59,11 @@ void Store::OnAbsorbed(RegionId source, RegionId target, ByteView begin, ByteVie
   ORRERY_LOG(parts_.runtime.log, LogLevel::kInfo, "region", "region {} has absorbed region {}", target.value(),
              source.value());
   RetireSource(*peers_.at(source));
-  tombstones_[source] = Tombstone{.peer = Tombstone::kMerged};
+  removals_.NoteMerged(source);
   ranges_.Remove(source);
   ranges_.Set(target, begin, end);
-  to_destroy_.insert(source);
+  removals_.Want(source);
   Wake();
-}
-
-bool Store::WasMerged(RegionId region) const {
-  const auto found = tombstones_.find(region);
-  return found != tombstones_.end() && found->second.peer == Tombstone::kMerged;
 }
 
 /// Requires: the tombstone is in the engine, and all that the replica wrote has been handed to the committer.

@@ -25,7 +25,7 @@ void Store::OnFrame(Bytes frame) {
 }
 
 void Store::OnMessage(Endpoint, Bytes message) {
-  if (!snapshot_messages_.TryPut(std::move(message))) {
+  if (!snapshots_.messages().TryPut(std::move(message))) {
     ORRERY_PROBE(parts_.runtime.probes, "region.store.snapshot_message_dropped");
   }
   Wake();
@@ -53,7 +53,7 @@ void Store::DispatchFrame(ByteView frame) {
     ORRERY_PROBE(parts_.runtime.probes, "region.envelope.wrong_life");
     return;
   }
-  if (contacts_.Heard(envelope.from)) OnStoreChanged(envelope.from, WakeCause::kReturn);
+  if (contacts_.Heard(envelope.from)) sleep_.OnStoreChanged(envelope.from, WakeCause::kReturn);
   for (const EnvelopeItem& item : envelope.items) {
     switch (item.kind) {
       case EnvelopeItemKind::kRaft:
@@ -71,7 +71,7 @@ void Store::DispatchFrame(ByteView frame) {
       case EnvelopeItemKind::kPresence:
       case EnvelopeItemKind::kSleep:
       case EnvelopeItemKind::kAsleep:
-      case EnvelopeItemKind::kWake: DispatchNote(envelope.from, item); break;
+      case EnvelopeItemKind::kWake: sleep_.OnNote(envelope.from, item); break;
     }
   }
 }
@@ -115,7 +115,7 @@ Peer* Store::FindOrCreate(const EnvelopeItem& item, const raft::Message& message
     }
     // This store was removed and added again, and has not heard of the first.
     ORRERY_PROBE(parts_.runtime.probes, "region.peer.replaced");
-    if (!peer->installing()) to_destroy_.insert(item.region);
+    if (!peer->installing()) removals_.Want(item.region);
     return nullptr;
   }
   if (!item.introduced || !MayCreate(*item.introduced, message.to)) {
@@ -128,15 +128,15 @@ Peer* Store::FindOrCreate(const EnvelopeItem& item, const raft::Message& message
 /// No replica begins over keys that another one here holds: a split of that one, or a newer snapshot, has not come yet.
 /// It will be asked for again.
 bool Store::MayCreate(const Region& region, PeerId id) const {
-  if (leaving_.count(region.id) > 0) return false;
+  if (removals_.IsLeaving(region.id)) return false;
   // Also set while Initialise waits for its batch.
   if (parts_.logs.Find(region.id) != nullptr) return false;
   if (ranges_.IsTaken(region.begin, region.end, region.id)) {
     ORRERY_PROBE(parts_.runtime.probes, "region.peer.range_taken");
     return false;
   }
-  const auto tombstone = tombstones_.find(region.id);
-  return tombstone == tombstones_.end() || tombstone->second.peer < id;
+  const auto tombstone = tombstones().find(region.id);
+  return tombstone == tombstones().end() || tombstone->second.peer < id;
 }
 
 Peer* Store::CreatePeer(const Region& region, PeerId id) {
@@ -161,7 +161,7 @@ Peer* Store::CreatePeer(const Region& region, PeerId id) {
 void Store::KeepEarly(const StoreLife& from, const EnvelopeItem& item, const raft::Message& message) {
   const bool founder = AddedAt(message.to) == LogIndex(0) && AddedAt(message.from) == LogIndex(0);
   if (!founder || !std::holds_alternative<raft::VoteRequest>(message.body)) return;
-  if (Find(item.region) != nullptr || tombstones_.contains(item.region)) return;
+  if (Find(item.region) != nullptr || tombstones().contains(item.region)) return;
   if (kEarlyMax.ReachedBy(early_.size()) && !early_.contains(item.region)) early_.erase(early_.begin());
   early_[item.region] = EarlyMessage{.from = from, .message = message};
 }
@@ -181,7 +181,7 @@ void Store::DispatchSnapshot(Bytes bytes) {
     if (HasRoom(Find(message->region), {.bytes = bytes.size(), .is_snapshot = true}))
       receiver_.OnChunk(std::move(bytes));
   } else {
-    sender_.OnAnswer(message.value());
+    snapshots_.OnAnswer(message.value());
   }
 }
 

@@ -1,11 +1,11 @@
+#include "raft/region/store_sleep.h"
+
 #include <algorithm>
 
 #include "raft/region/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/log.h"
 #include "runtime/runtime.h"
-
-// The store's part in the sleep of regions (sleep.h): it keeps in touch with the stores that they count on.
 
 namespace orrery {
 namespace {
@@ -20,19 +20,19 @@ const char* Describe(WakeCause cause) {
 
 }  // namespace
 
-void Store::DispatchNote(const StoreLife& from, const EnvelopeItem& item) {
-  if (contacts_.HeardBoot(from, item.note.boot)) OnStoreChanged(from, WakeCause::kRestart);
+void StoreSleep::OnNote(const StoreLife& from, const EnvelopeItem& item) {
+  if (context_.contacts.HeardBoot(from, item.note.boot)) OnStoreChanged(from, WakeCause::kRestart);
   if (item.kind == EnvelopeItemKind::kPresence) {
     if (item.asks && std::ranges::count(presence_for_, from) == 0) presence_for_.push_back(from);
     return;
   }
-  Peer* peer = Find(item.region);
+  Peer* peer = store_.Find(item.region);
   if (peer != nullptr && peer->id() != item.note.to) peer = nullptr;
   if (item.kind == EnvelopeItemKind::kAsleep) {
     if (peer != nullptr && peer->OnMemberAsleep(from, item.note)) return;
-    ORRERY_PROBE(parts_.runtime.probes, "region.sleep.alone");
+    ORRERY_PROBE(context_.runtime.probes, "region.sleep.alone");
     const SleepNote wake{.from = item.note.to, .to = item.note.from, .term = item.note.term, .boot = context_.boot};
-    return transport_.SendNote(from, EnvelopeItemKind::kWake, item.region, wake);
+    return context_.transport.SendNote(from, EnvelopeItemKind::kWake, item.region, wake);
   }
   if (peer == nullptr) return;
   if (item.kind == EnvelopeItemKind::kSleep) {
@@ -42,41 +42,41 @@ void Store::DispatchNote(const StoreLife& from, const EnvelopeItem& item) {
   }
 }
 
-void Store::OnStoreChanged(const StoreLife& store, WakeCause cause) {
-  ORRERY_LOG(parts_.runtime.log, LogLevel::kInfo, "region", "store {} {}", store.store.value(), Describe(cause));
-  for (auto& [region, peer] : peers_) peer->OnStoreChanged(store, cause);
+void StoreSleep::OnStoreChanged(const StoreLife& store, WakeCause cause) {
+  ORRERY_LOG(context_.runtime.log, LogLevel::kInfo, "region", "store {} {}", store.store.value(), Describe(cause));
+  for (const auto& [region, peer] : store_.peers()) peer->OnStoreChanged(store, cause);
 }
 
-void Store::TickContacts() {
-  if (contacts_.empty()) return;
-  const StoreContacts::Due due = contacts_.Tick();
+void StoreSleep::Tick() {
+  if (context_.contacts.empty()) return;
+  const StoreContacts::Due due = context_.contacts.Tick();
   for (const StoreLife& store : due.silent) OnStoreChanged(store, WakeCause::kSilence);
   for (const StoreLife& store : due.long_silent) {
     const auto has_member_there = [&store](const auto& each) {
       return std::ranges::count(each.second->region().members, store, &RegionMember::life) > 0;
     };
-    if (std::ranges::none_of(peers_, has_member_there)) contacts_.Forget(store);
+    if (std::ranges::none_of(store_.peers(), has_member_there)) context_.contacts.Forget(store);
   }
   asks_presence_ |= due.ask;
   ConfirmSleep();
 }
 
 /// Walks the replicas, so that each has its turn once in kConfirmTicks.
-void Store::ConfirmSleep() {
-  for (confirm_credit_ += peers_.size(); confirm_credit_ >= kConfirmTicks; confirm_credit_ -= kConfirmTicks) {
-    auto next = peers_.upper_bound(confirmed_);
-    if (next == peers_.end()) next = peers_.begin();
+void StoreSleep::ConfirmSleep() {
+  for (confirm_credit_ += store_.peers().size(); confirm_credit_ >= kConfirmTicks; confirm_credit_ -= kConfirmTicks) {
+    auto next = store_.peers().upper_bound(confirmed_);
+    if (next == store_.peers().end()) next = store_.peers().begin();
     confirmed_ = next->first;
     next->second->ConfirmSleep();
   }
 }
 
-/// Only where a turn takes place: a store whose loop stands still is as silent as its regions would be.
-void Store::SendPresence() {
-  for (const StoreLife& store : presence_for_) transport_.SendPresence(store, false, context_.boot);
+void StoreSleep::SendPresence() {
+  for (const StoreLife& store : presence_for_) context_.transport.SendPresence(store, false, context_.boot);
   presence_for_.clear();
   if (!std::exchange(asks_presence_, false)) return;
-  for (const StoreLife& store : contacts_.Watched()) transport_.SendPresence(store, true, context_.boot);
+  for (const StoreLife& store : context_.contacts.Watched())
+    context_.transport.SendPresence(store, true, context_.boot);
 }
 
 }  // namespace orrery

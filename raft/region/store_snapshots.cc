@@ -1,95 +1,23 @@
 #include <algorithm>
-#include <iterator>
 
-#include "raft/core/codec.h"
 #include "raft/region/observer.h"
 #include "raft/region/region_keys.h"
 #include "raft/region/store.h"
 #include "runtime/base/counted.h"
 #include "runtime/base/probe.h"
-#include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
 
-// Whole replicas: sending, installing, hashing and destroying them.
+// The store receives and installs snapshots, and hashes its replicas.
 
 namespace orrery {
 namespace {
 
 /// Checksums for clients at a time; more are refused.
 constexpr size_t kChecksumsMax = 4;
-constexpr Duration kLatePin = milliseconds(20);
 
 }  // namespace
-
-void Store::WantSnapshotSent(Peer& peer, const raft::Message& request) {
-  ORRERY_PROBE(parts_.runtime.probes, "region.snapshot.wanted");
-  snapshots_wanted_.emplace_back(peer.region_id(), request);
-}
-
-/// At the end of a turn: the engine then holds exactly what the peers have applied.
-void Store::BeginSnapshotSends() {
-  // Legal: Raft knows nothing of when its wish is fulfilled, and the next turn, which comes at once, is as good.
-  if (!snapshots_wanted_.empty() && parts_.runtime.probes.Buggify("region.snapshot.pin_late", 0.5)) {
-    parts_.runtime.scheduler.SleepFor(kLatePin);
-    return;
-  }
-  std::vector<std::pair<RegionId, raft::Message>> wanted;
-  wanted.swap(snapshots_postponed_);
-  std::ranges::move(snapshots_wanted_, std::back_inserter(wanted));
-  snapshots_wanted_.clear();
-  for (auto& [region, message] : wanted) {
-    Peer* peer = Find(region);
-    if (peer == nullptr || !peer->is_leader() || peer->term() != message.term) continue;
-    if (peer->applies_in_portions()) {
-      // Its readers see a state that was pinned without the deferred rows.
-      ORRERY_PROBE(parts_.runtime.probes, "region.snapshot.awaits_portions");
-      snapshots_postponed_.emplace_back(region, std::move(message));
-      continue;
-    }
-    const raft::Member* member = peer->conf().Find(message.to);
-    bool begun = false;
-    // Past a split that is not settled a snapshot would take the children from the follower.
-    const bool may_send = member != nullptr && peer->MaySkipSplit(message.to) && !peer->stopped();
-    if (may_send && parts_.engine.Reveal(MachineRows(region)).ok()) {
-      const Result<PeerAddress> address = DecodePeerAddress(member->context.view());
-      auto& install = std::get<raft::InstallSnapshot>(message.body);
-      install.meta = peer->AppliedMeta();
-      const StoreLife to = address.value().life;
-      SnapshotToSend snapshot{.region = region, .peer = message.to, .to = to};
-      snapshot.state_of = peer->region();
-      snapshot.in_parts = parts_.takes_snapshot_parts && parts_.takes_snapshot_parts(to.store);
-      raft::EncodeMessage(message, snapshot.install);
-      snapshot.state = peer->AppliedState();
-      snapshot.ranges = AllRows(region, peer->region().begin, peer->region().end);
-      begun = sender_.TryBegin(std::move(snapshot));
-      if (begun && parts_.observer != nullptr) parts_.observer->OnSnapshotSending(region, to.store);
-    }
-    // Raft asks again.
-    if (!begun && !sender_.Sending(region, message.to)) {
-      ORRERY_PROBE(parts_.runtime.probes, "region.snapshot.send_deferred");
-      peer->ReportSnapshotStatus(message.to, false);
-    }
-  }
-}
-
-void Store::OnSnapshotEnded(RegionId region, PeerId to, const SnapshotSender::Outcome& outcome) {
-  if (!outcome.read.ok() && !(parts_.outlasts_damage && outcome.read.code() == StatusCode::kCorruption)) {
-    return parts_.runtime.process.Exit(outcome.read);
-  }
-  if (outcome.delivered && parts_.observer != nullptr) {
-    parts_.observer->OnSnapshotDelivered(region, outcome.chunk_bytes, outcome.sent_bytes);
-  }
-  Peer* sending = Find(region);
-  if (sending == nullptr) return;
-  sending->ReportSnapshotStatus(to, outcome.delivered);
-  if (outcome.read.ok() || !sending->is_leader()) return;
-  // After an exit this replica would have the longest log, and be elected again.
-  ORRERY_PROBE(parts_.runtime.probes, "region.snapshot.source_damaged");
-  const PeerId successor = sending->BestTransferTarget();
-  if (successor.valid() && successor != to) sending->TransferLeader(successor).IgnoreError();  // Raft asks again.
-}
 
 /// A snapshot takes the place of all that the replica holds, and of nothing that another one here does: it claims its
 /// range from now on.
@@ -123,7 +51,7 @@ void Store::OnTaken(RegionId region, uint64_t chunks) {
 }
 
 void Store::OnStaged(RegionId region, const StoreLife& from, const raft::Message& install) {
-  staged_.push_back(StagedSnapshot{.region = region, .from = from, .install = install});
+  snapshots_.AddStaged({.region = region, .from = from, .install = install});
   Wake();
 }
 
@@ -136,13 +64,11 @@ bool Store::MayInstall(const Peer& peer, const KeyRange& keys) {
 }
 
 void Store::StepStaged() {
-  std::vector<StagedSnapshot> staged;
-  staged.swap(staged_);
-  for (const StagedSnapshot& snapshot : staged) {
+  for (const SnapshotQueues::Staged& snapshot : snapshots_.TakeStaged()) {
     Peer* peer = Find(snapshot.region);
     if (peer == nullptr || peer->installing()) continue;
     if (unsubmitted_) {
-      staged_.push_back(snapshot);
+      snapshots_.AddStaged(snapshot);
       continue;
     }
     // Raft must not accept what is no longer there to be installed.
