@@ -7,8 +7,8 @@ Comments and strings are blanked before the code rules look. A line that must br
 
     // lint: allow(RULE) reason
 
-on that line or the one before it. ratchet.txt lists what stands for good reason or not yet in shape: files and functions
-over the size limits with their size (they may shrink, not grow), and rules that a whole file may break.
+on that line or the one before it. ratchet.txt lists what stands for good reason or not yet in shape: files, functions and
+classes over the size limits with their size (they may shrink, not grow), and rules that a whole file may break.
 """
 
 import argparse
@@ -28,6 +28,7 @@ Offence = namedtuple("Offence", "path line rule message")
 
 FILE_LINES_MAX = 600
 FUNCTION_LINES_MAX = 70
+CLASS_FIELDS_MAX = 25
 SOURCE_SUFFIXES = (".h", ".cc")
 
 # Code that is not part of a node: it may use the operating system.
@@ -379,8 +380,47 @@ def check_sizes(source, ratchet):
                           f"{name} has {length} lines, at most {limit}: split it by idea")
 
 
+CLASS_HEAD = re.compile(r"(?<!enum )\b(?:class|struct)\s+(?:\[\[\w+\]\]\s*)?([\w:]+)(?:\s+final)?\s*(?::[^;{}()]*)?\{")
+# In a declaration, @ stands for a pair of braces and $ for a pair of parentheses, with all that they enclose.
+NO_FIELD = re.compile(r"\b(?:using|typedef|friend|static|static_assert|template|operator)\b|"
+                      r"^(?:class|struct|union|enum)\b[^@]*@?$|^[^=]*\$")
+
+
+def count_fields(body: str) -> int:
+    """`body` is the inside of a class, with @ in the place of its braces."""
+    body = re.sub(r"\b(?:public|protected|private):|^\s*#.*", "", body, flags=re.MULTILINE)
+    body = re.sub(r"\(\*(\w+)\)\([^()]*\)", r"\1", body)  # A pointer to a function.
+    for brackets, mark in ((r"\([^()]*\)", "$"), (r"(?<=\w)<[^<>;]*>", "")):
+        while re.search(brackets, body):
+            body = re.sub(brackets, mark, body)
+    # A function's body ends its declaration, as a semicolon does.
+    declarations = (part.strip() for part in re.split(r";|@(?![;,]| \w+;)", body))
+    return sum(1 + part.count(",") for part in declarations if part and not NO_FIELD.search(part))
+
+
+def classes(code: str) -> Iterator[tuple[str, int, int]]:
+    """The name, the first line and the number of non-static data members of each class or struct."""
+    for head in CLASS_HEAD.finditer(code):
+        body, depth = "", 1
+        for token in re.compile(r"[{}]|[^{}]+").finditer(code, head.end()):
+            depth += {"{": 1, "}": -1}.get(token[0], 0)
+            if depth == 0:
+                break
+            if depth == 1:
+                body += token[0].replace("}", "@")
+        yield head[1], code.count("\n", 0, head.start()) + 1, count_fields(body)
+
+
+def check_fields(source: Source, ratchet: dict[tuple[str, ...], int]) -> Iterator[Offence]:
+    for name, line, fields in classes(source.code):
+        limit = max(CLASS_FIELDS_MAX, ratchet.get((source.path, name), 0))
+        if fields > limit:
+            yield Offence(source.path, line, "class_size",
+                          f"{name} has {fields} fields, at most {limit}: move some into a class of their own, with their methods")
+
+
 def read_ratchet(root):
-    """ratchet.txt: `file PATH LINES`, `PATH FUNCTION LINES` or `allow PATH RULE`; # begins a comment."""
+    """ratchet.txt: `file PATH LINES`, `PATH FUNCTION LINES`, `PATH CLASS FIELDS` or `allow PATH RULE`; # begins a comment."""
     ratchet = {}
     path = os.path.join(root, "tests/lint/ratchet.txt")
     if os.path.exists(path):
@@ -399,6 +439,7 @@ def check_source(source, ratchet):
               check_output_files, check_pragma_once]
     found = [offence for check in checks for offence in check(source)]
     found += check_sizes(source, ratchet)
+    found += check_fields(source, ratchet)
     return [offence for offence in found
             if not source.waived(offence.line, offence.rule) and ("allow", offence.path, offence.rule) not in ratchet]
 

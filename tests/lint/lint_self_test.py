@@ -198,6 +198,30 @@ class Shape(unittest.TestCase):
         self.assertEqual(offences("server/a.cc", "\n" * 601), [("file_size", 1)])
         self.assertEqual(offences("server/a.cc", "\n" * 601, ratchet={("file", "server/a.cc"): 601}), [])
 
+    def test_classes_with_many_fields_and_their_ratchet(self):
+        def text(fields):
+            return "\nclass A final : public B<int> {\n" + "".join(f"  int x{i}_;\n" for i in range(fields)) + "};\n"
+
+        ratchet = {("server/a.cc", "A"): 27}
+        self.assertEqual(offences("server/a.cc", text(25)), [])
+        self.assertEqual(offences("server/a.cc", text(26)), [("class_size", 2)])
+        self.assertEqual(offences("server/a.cc", text(27), ratchet=ratchet), [])
+        self.assertEqual(offences("server/a.cc", text(28), ratchet=ratchet), [("class_size", 2)])
+        self.assertEqual(offences("server/b.cc", text(27), ratchet=ratchet), [("class_size", 2)])
+
+    def test_only_data_members_are_fields(self):
+        for members, fields in (
+                ("std::map<int, std::pair<A, B>> a_; std::function<void(int, int)> b_ = {};", 2),
+                ("int a = Max(1, 2), b = 1 << 3; Queue c_{1, [this] { Wake(); }}; char d[4]; void (*e)(int);", 5),
+                ("int F() const { return a_; } private: int a_; void G() {} Bytes b_;", 2),
+                ("A() : a_{1}, b_(2) {} int a_; ~A() override = default; virtual void F(int x = 0) = 0;", 1),
+                ("enum class E { kA, kB }; struct In { int a; int b; }; class Later; In in_; struct { int c; } d_;", 2),
+                ("using T = int; friend class B; static constexpr int kA = 1; bool operator==(const A&) const = default;", 0),
+                ("template <class T = int> void F(T) {} int a_;", 1)):
+            self.assertEqual(next(lint.classes(f"struct A {{ {members} }};")), ("A", 1, fields), members)
+        self.assertEqual(list(lint.classes("enum class E { kA };\nclass A::B {\n  struct C { int a; };\n};")),
+                         [("A::B", 2, 0), ("C", 3, 1)])
+
     def test_functions_are_measured_one_by_one(self):
         text = ("template <class T>\nclass A {\n  void F() {\n    if (x) {\n    }\n  }\n};\n"
                 "template <class F>\nvoid G(F&& f) {\n  f();\n}\nconst int kTable[] = {\n1,\n};\n"
