@@ -17,7 +17,7 @@ namespace orrery::faults {
 class WrittenRows;
 
 /// Checks that the engines of all stores and offline commands in a world hold exactly what was written to them
-/// (docs/simulate/state-checks.md). It does nothing in a run without the feature kReadsBack (run_features.h). Its reads
+/// (docs/simulate/invariants.md). It does nothing in a run without the feature kReadsBack (run_features.h). Its reads
 /// take no simulated time, but they fill caches and can discover damage, so they are part of the run.
 class ReadBack final : public EngineWrapper {
  public:

@@ -15,7 +15,7 @@ namespace orrery::faults {
 
 /// Makes a capsule that fails smaller, pass by pass, until a whole round of passes changes nothing: shorter, calmer,
 /// fewer faults, nodes, clients, operations and unusual knobs, no idle times. Where it ends depends on what went first:
-/// if what is left is large it begins anew in another order, and the smallest counts. docs/simulate/shrinking.md tells
+/// if what is left is large it begins anew in another order, and the smallest counts. docs/internals/shrinker.md tells
 /// the passes.
 class CapsuleShrinker {
  public:

@@ -13,7 +13,7 @@ namespace orrery::faults {
 class ClusterOracle;
 class PromiseLedger;
 
-/// Checks the state inside the stores of one cluster (docs/simulate/state-checks.md). It makes no event and changes
+/// Checks the state inside the stores of one cluster (docs/simulate/invariants.md). It makes no event and changes
 /// nothing, so the fingerprint is the same with and without it. Between events only.
 class StateChecker {
  public:

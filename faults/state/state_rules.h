@@ -36,7 +36,7 @@ struct StateLag {
   Duration since{};  ///< The world's time.
 };
 
-/// The six kinds of checks of state (docs/simulate/state-checks.md). `item` names the state, and becomes the kind of
+/// The six kinds of checks of state (docs/simulate/invariants.md). `item` names the state, and becomes the kind of
 /// the violation. Nothing suspends.
 class StateRules {
  public:
