@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that relative links in Markdown files resolve, and that every manual page named in any file exists."""
+"""Checks that relative links in Markdown files resolve, that every manual page named in any file exists, and the manual's length."""
 
 import os
 import re
@@ -10,6 +10,7 @@ from pathlib import Path
 from urllib.parse import unquote
 
 ROOT = Path(__file__).resolve().parents[2]
+MANUAL_WORDS_MAX = 100_000
 
 FENCED_CODE = re.compile(r"^ *```.*?^ *```", re.MULTILINE | re.DOTALL)
 INLINE_CODE = re.compile(r"`[^`\n]*`")
@@ -73,12 +74,22 @@ def problems(root):
     return found
 
 
+def manual_words(root):
+    """Counts as `git ls-files 'docs/*.md' | xargs cat | wc -w` does, but needs no git and includes pages that are not yet added."""
+    return sum(len(page.read_text(encoding="utf-8").split()) for page in (root / "docs").rglob("*.md"))
+
+
 class DocsTest(unittest.TestCase):
     maxDiff = None
 
     def test_the_tree_has_no_broken_references(self):
         self.assertIn(ROOT / "README.md", [path for path, _ in text_files(ROOT)])
         self.assertEqual(problems(ROOT), [])
+
+    def test_the_manual_stays_short(self):
+        words = manual_words(ROOT)
+        self.assertGreater(words, 0)
+        self.assertLessEqual(words, MANUAL_WORDS_MAX, "the manual has too many words: shorten it by as much as you add")
 
     def test_each_kind_of_broken_reference_is_reported(self):
         docs = "docs"  # Interpolated, so that the check of the tree does not find these names here.
