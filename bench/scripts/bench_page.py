@@ -5,6 +5,7 @@ import shutil
 import time
 
 from common import BUILD, ROOT, Failure, commit, machine, must, say
+from nightly.upgrade import LAST_RELEASE
 
 PAGE = ROOT / "docs" / "reference" / "performance.md"
 CHART = ROOT / "docs" / "images" / "writes.svg"
@@ -14,7 +15,9 @@ PART_SECONDS = 3600  # Only ends a hang.
 
 
 def tables_of(output: str) -> list[str]:
-    """The tables of common.table in `output`, as Markdown. A table ends with the first line that does not fit its columns."""
+    """The tables of common.table in `output`, as Markdown. A table ends with the first line that does not fit its columns.
+
+    Rows and columns that name the last release are left out, because the page describes only the current one."""
     lines, tables = output.splitlines(), []
     for at, rule in enumerate(lines):
         if at == 0 or not re.fullmatch(r"-+(  -+)+", rule):
@@ -26,7 +29,9 @@ def tables_of(output: str) -> list[str]:
                 break
             rows.append(line)
         cells = [[row[begin:end].strip().replace("|", "\\|") for begin, end in columns] for row in rows]
-        cells.insert(1, ["---", *["--:"] * (len(columns) - 1)])
+        cells = [[cell for cell, heading in zip(row, cells[0], strict=True) if LAST_RELEASE not in heading]
+                 for row in cells if LAST_RELEASE not in row[0]]
+        cells.insert(1, ["---", *["--:"] * (len(cells[0]) - 1)])
         tables.append("\n".join(f"| {' | '.join(row)} |" for row in cells))
     return tables
 

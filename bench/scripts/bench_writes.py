@@ -132,7 +132,7 @@ def draw_chart(medians: dict[str, Figures], path: pathlib.Path) -> None:
               "set logscale y; set grid; set key top left; set xrange [0:]; set format x '%.0s%c'",
               "set xlabel 'writes a second'; set ylabel 'p99 latency, ms'"]
     for load, title in (("put", "Put of 256 bytes, three replicas"), ("set", "Redis SET; only Orrery is replicated")):
-        shown = [system for system in medians if f"{load}/1" in medians[system]]
+        shown = [system for system in medians if system != OLD and f"{load}/1" in medians[system]]
         script += [f"set title '{title}'", "plot " + ", ".join(
             f"'-' with linespoints lw 2 pt 7 ps 0.6 linecolor {list(medians).index(system) + 1} title '{system}'"
             for system in shown)]
