@@ -14,6 +14,7 @@
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
 #include "runtime/offload.h"
@@ -442,12 +443,10 @@ Status StoreAgent::SplitForRead(const ReadProgress& read, StatusCode outcome, De
   ORRERY_PROBE(parts_.runtime.probes, "server.agent.read_exhausted");
   const uint64_t limit = unit * (read.bytes < unit ? kAnsweredUnits : std::min(read.bytes / unit, kAnsweredUnits));
   const auto refusal = [&](StatusCode code, const char* what) {
-    // Nobody waits for a late read any more. The split serves its repetition.
-    if (!is_too_large) return Status::Ok();
     return Status(code, "region " + ToString(read.region) + " is too large for one request, and " + what);
   };
   deadline = deadline.Earlier(Deadline::After(began, kSplitPatience));
-  for (;; parts_.runtime.scheduler.SleepFor(kBusyBeat)) {
+  const Status split = Retry(parts_.runtime, Backoff::Every(kBusyBeat), deadline, [&]() -> NextTry {
     const Peer* const peer = parts_.store.Find(read.region);
     if (peer == nullptr || peer->region().epoch.version != read.version) {
       return refusal(StatusCode::kEpochNotMatch, "has changed");
@@ -457,8 +456,10 @@ Status StoreAgent::SplitForRead(const ReadProgress& read, StatusCode outcome, De
     if (weighed != left_whole_.end() && weighed->second.at >= began) return Status::Ok();
     if (!peer->is_leader()) return refusal(StatusCode::kNotLeader, "only its leader can split it");
     Split(read.region, {}, {.limit = limit});
-    if (deadline.PassedAt(parts_.runtime.clock.Now())) return refusal(StatusCode::kTimeout, "is not split yet");
-  }
+    return NextTry::Later(refusal(StatusCode::kTimeout, "is not split yet"));
+  });
+  // Nobody waits for a late read any more. The split serves its repetition.
+  return is_too_large ? split : Status::Ok();
 }
 
 /// A region that was left whole is weighed again only when its estimate has grown by a quarter of the limit.

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "runtime/clock.h"
-#include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/runtime.h"
 #include "server/store/region_error.h"
 #include "txn/remove_rows.h"
@@ -52,16 +52,14 @@ Status RangeDeletion::DestroyRange(TxnCall& call, const kvrpcpb::UnsafeDestroyRa
   ORRERY_RETURN_IF_ERROR(CheckRange(request.start_key(), request.end_key()));
   const KeySpan range{.begin = call.keys.Row(request.start_key()), .end = call.keys.End(request.end_key())};
   if (range.begin == range.end) return Status::Ok();
-  while (!call.deadline.PassedAt(runtime_.clock.Now())) {
+  return Retry(runtime_, Backoff::Every(kPause), call.deadline, [&]() -> NextTry {
     bool empty = true;
     for (const Region& region : store_.RegionsIn(range.begin, range.end)) {
       ORRERY_ASSIGN_OR_RETURN(const bool here, DestroyHere(region, range, call.deadline));
       empty &= here;
     }
-    if (empty) return Status::Ok();
-    runtime_.scheduler.SleepFor(kPause);
-  }
-  return Status(StatusCode::kTimeout, "the range is not empty yet");
+    return empty ? Status::Ok() : NextTry::Later({StatusCode::kTimeout, "the range is not empty yet"});
+  });
 }
 
 /// True: the local replica holds nothing of the range. Suspends.

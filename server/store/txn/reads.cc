@@ -2,6 +2,7 @@
 
 #include "api/limits.h"
 #include "api/too_old.h"
+#include "client/caller.h"
 #include "raft/kv/data_machine.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
@@ -12,7 +13,6 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/stage_times.h"
 #include "runtime/process.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/store/region_error.h"
 #include "server/store/traffic/traffic.h"
@@ -182,10 +182,10 @@ Status TxnReads::CatchUp(const TxnCall& call, Timestamp at, const std::vector<Ke
     asked.set_start_key(range.begin);
     asked.set_end_key(range.end);
   }
-  const Result<Bytes> bytes =
-      rpc_->Call(Endpoint{NodeIdOf(leader)}, StoreMethod::kReadIndex, request.SerializeAsString(), call.deadline);
+  const RpcReply reply =
+      Caller(runtime_, *rpc_).CallOnce(leader, {StoreMethod::kReadIndex, request.SerializeAsString()}, call.deadline);
   kvrpcpb::ReadIndexResponse answer;
-  const bool told = bytes.ok() && answer.ParseFromString(*bytes) && !answer.has_region_error();
+  const bool told = reply.ok() && answer.ParseFromString(reply.payload) && !answer.has_region_error();
   if (!told) return Status(StatusCode::kNotLeader, "the leader did not provide a read index");
   ORRERY_PROBE(runtime_.probes, "server.txn.follower_read");
   while (true) {
