@@ -13,7 +13,7 @@ orrery_library(orrery_client_testing
   SOURCES testing/fake_rows.cc testing/fake_store.cc
   LIBRARIES orrery_client)
 orrery_test(orrery_client_test
-  SOURCES kv_client_test.cc region_cache_test.cc region_error_test.cc request_text_test.cc router_test.cc transaction_test.cc
+  SOURCES caller_test.cc kv_client_test.cc region_cache_test.cc region_error_test.cc request_text_test.cc router_test.cc transaction_test.cc
     pd_client_test.cc txn/region_caller_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_client_testing orrery_sim)
 

@@ -227,6 +227,18 @@ class Patience(Cluster):
             client.wait(PATIENCE_SECONDS)
             self.assertEqual(client.returncode, UNAVAILABLE if name in reads else UNKNOWN, f"{name}: {client.communicate()[1]}")
 
+    def test_any_command_goes_on_after_it_was_suspended_for_longer_than_its_timeout(self):
+        self.boot()
+        self.kill(2)
+        self.kill(3)
+        client = self.spawn("kv", "put", "k", "v", "-c", self.config, "--timeout", 15, stderr=subprocess.PIPE, text=True)
+        self.await_true(lambda: catches(client.pid, signal.SIGTERM), "the command has no signal handler")
+        client.send_signal(signal.SIGSTOP)
+        self.start(2)
+        time.sleep(16)
+        client.send_signal(signal.SIGCONT)
+        self.assertEqual(client.wait(PATIENCE_SECONDS), OK, client.communicate()[1])
+
     def test_a_shell_that_was_silent_for_long(self):
         self.boot()
 
