@@ -65,6 +65,7 @@ bool RegionCaller::Repeat(StoreId target, StoreMethod method, const Bytes& reque
   const auto send = [this](StoreId to, StoreMethod what, const Bytes& bytes) {
     const Deadline deadline = Deadline::After(runtime_.clock.Now(), patience());
     ORRERY_LOG(runtime_.log, LogLevel::kDebug, "client", "copy {}", RequestText(what, to, bytes));
+    // lint: allow(direct_call) This imitates a duplicate of the network, which no caller knows of.
     rpc_.CallThen(Endpoint{NodeIdOf(to)}, what, bytes, deadline, [](const RpcReply&) {});
   };
   // Legal: the network may deliver whatever was sent again, soon or late.

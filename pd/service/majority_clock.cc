@@ -70,20 +70,20 @@ std::optional<ClockReading> MajorityClock::Read(const std::set<StoreId>& voters,
   const ClockPoll::Answer own{.at = clock.Now(), .wall_ms = WallMs(clock)};
   const Deadline deadline = Deadline::After(own.at, kClockPollTimeout.Get());
   const auto poll = std::make_shared<ClockPoll>();
+  Caller caller(runtime_, rpc_);
   for (const StoreId store : voters) {
     if (store == self_) {
       poll->answers[store] = own;
       continue;
     }
     ++poll->pending;
-    Caller(runtime_, rpc_)
-        .Start(store, {ClusterMethod::kInspect}, deadline, [poll, store, own, &clock](const RpcReply& reply) {
-          const Result<clusterpb::ProcessInfo> info = ProcessInfoOf(reply);
-          if (info.ok()) poll->answers[store] = {.at = clock.Now(), .wall_ms = info->wall_ms()};
-          if (info.code() == StatusCode::kVersionMismatch) poll->answers[store] = own;
-          --poll->pending;
-          poll->changed.NotifyAll();
-        });
+    caller.Start(store, {ClusterMethod::kInspect}, deadline, [poll, store, own, &clock](const RpcReply& reply) {
+      const Result<clusterpb::ProcessInfo> info = ProcessInfoOf(reply);
+      if (info.ok()) poll->answers[store] = {.at = clock.Now(), .wall_ms = info->wall_ms()};
+      if (info.code() == StatusCode::kVersionMismatch) poll->answers[store] = own;
+      --poll->pending;
+      poll->changed.NotifyAll();
+    });
   }
   std::ignore = poll->changed.AwaitUntil(deadline, [&] {
     if (poll->pending == 0) return true;

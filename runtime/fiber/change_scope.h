@@ -19,10 +19,10 @@ inline Status UnknownOutcome(const Status& why) {
 class ChangeScope {
  public:
   ChangeScope() : fiber_(Fiber::Current()) {
-    if (fiber_ != nullptr) outer_ = std::exchange(fiber_->change_scope_, this);
+    if (fiber_ != nullptr) outer_ = std::exchange(fiber_->scopes_.changes, this);
   }
   ~ChangeScope() {
-    if (fiber_ != nullptr) fiber_->change_scope_ = outer_;
+    if (fiber_ != nullptr) fiber_->scopes_.changes = outer_;
   }
   ChangeScope(const ChangeScope&) = delete;
   ChangeScope& operator=(const ChangeScope&) = delete;
@@ -30,7 +30,7 @@ class ChangeScope {
   /// Records in the current fiber's scopes, if it has any, that a change has taken effect or may do so.
   static void NoteChange() {
     const Fiber* const fiber = Fiber::Current();
-    for (ChangeScope* scope = fiber == nullptr ? nullptr : fiber->change_scope_; scope != nullptr;
+    for (ChangeScope* scope = fiber == nullptr ? nullptr : fiber->scopes_.changes; scope != nullptr;
          scope = scope->outer_)
       scope->changed_ = true;
   }

@@ -125,8 +125,11 @@ class Fiber {
   const FunctionRef<void()>* main_call_ = nullptr;
   void* main_context_ = nullptr;  ///< Where to go when leaving.
   void* asan_fake_stack_ = nullptr;
-  StageTimes* stage_times_ = nullptr;
-  ChangeScope* change_scope_ = nullptr;
+  /// The innermost objects on this fiber's stack that collect facts about its request. Each is null if there is none.
+  struct Scopes {
+    StageTimes* stage_times = nullptr;
+    ChangeScope* changes = nullptr;
+  } scopes_;
 };
 
 /// Within its lifetime the current fiber must not suspend: doing so ends the process and prints `reason`.

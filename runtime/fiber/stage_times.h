@@ -20,9 +20,9 @@ class StageTimes {
   explicit StageTimes(Scheduler& scheduler)
       : scheduler_(scheduler),
         fiber_(*Fiber::Current()),
-        outer_(std::exchange(fiber_.stage_times_, this)),
+        outer_(std::exchange(fiber_.scopes_.stage_times, this)),
         began_(scheduler.now()) {}
-  ~StageTimes() { fiber_.stage_times_ = outer_; }
+  ~StageTimes() { fiber_.scopes_.stage_times = outer_; }
   StageTimes(const StageTimes&) = delete;
   StageTimes& operator=(const StageTimes&) = delete;
 
@@ -42,7 +42,7 @@ class StageTimes {
  private:
   friend class ScopedStage;
 
-  static StageTimes* Current() { return Fiber::Current() == nullptr ? nullptr : Fiber::Current()->stage_times_; }
+  static StageTimes* Current() { return Fiber::Current() == nullptr ? nullptr : Fiber::Current()->scopes_.stage_times; }
   void Add(std::string_view name, Duration time) {
     const auto fits = [name](const auto& stage) { return stage.first.empty() || stage.first == name; };
     const auto stage = std::ranges::find_if(stages_, fits);

@@ -18,10 +18,11 @@ import re
 import shutil
 import subprocess
 import sys
-from collections import namedtuple
+from collections import Counter, namedtuple
 from collections.abc import Iterable, Iterator
 
 import draw_order
+import retries
 import tested_invariants
 
 Offence = namedtuple("Offence", "path line rule message")
@@ -276,6 +277,19 @@ def check_output_files(source: Source) -> Iterator[Offence]:
                           "creates a file that may hold users' data; use WriteOutputFile, which sets mode 0600 and warns of plain text")
 
 
+def check_retries(source: Source) -> Iterator[Offence]:
+    for rule, line in retries.find(source.path, source.text):
+        yield Offence(source.path, line, rule, retries.REMEDIES[rule])
+
+
+def check_retry_counts(sources: Iterable[Source]) -> Iterator[Offence]:
+    """Waivers do not help here, so they cannot become the rule."""
+    counts = Counter(rule for source in sources for rule, _ in retries.find(source.path, source.text))
+    for rule, count in counts.items():
+        if count > retries.WAIVED_MAX:
+            yield Offence("tests/lint/retries.py", 1, rule, f"{count} places break this rule; at most {retries.WAIVED_MAX} may")
+
+
 def row_of(path):
     rows = [folder for folder in MAY_INCLUDE if path.startswith(folder)]
     return max(rows, key=len) if rows else None
@@ -436,7 +450,7 @@ def read_ratchet(root):
 
 def check_source(source, ratchet):
     checks = [check_bans, check_unordered, check_mutable_state, check_two_draws, check_words, check_reasons, check_includes,
-              check_output_files, check_pragma_once]
+              check_output_files, check_pragma_once, check_retries]
     found = [offence for check in checks for offence in check(source)]
     found += check_sizes(source, ratchet)
     found += check_fields(source, ratchet)
@@ -503,6 +517,7 @@ def main():
     sources = [load(root, path) for path in paths]
     offences = [offence for source in sources for offence in check_source(source, ratchet)]
     offences += check_cycles(sources)
+    offences += check_retry_counts(sources)
     if not options.files:
         offences += check_invariants(sources)
     if not options.no_format:

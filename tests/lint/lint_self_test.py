@@ -229,6 +229,24 @@ class Shape(unittest.TestCase):
         self.assertEqual(list(lint.functions(text)), [("F", 3, 4), ("G", 8, 4), ("A::A", 15, 3)])
 
 
+class Retries(unittest.TestCase):
+    LOOP = "void F() {\n  while (!deadline.PassedAt(now)) {\n    scheduler.SleepFor(kPause);\n  }\n}\n"
+    CALL = "void F() {\n  rpc_.CallAsync(to, method, request, deadline);\n}\n"
+
+    def test_private_loops_and_direct_calls_are_found_in_the_product_only(self):
+        for text, rule in ((self.LOOP, "retry_loop"), (self.CALL, "direct_call")):
+            self.assertEqual(offences("server/a.cc", text), [(rule, 2)])
+            self.assertEqual(offences("server/a_test.cc", text), [])
+            self.assertEqual(offences("workloads/a.cc", text), [])
+
+    def test_waivers_are_counted(self):
+        waived = self.CALL.replace("  rpc_", "  // lint: allow(direct_call) a reason\n  rpc_")
+        self.assertEqual(offences("server/a.cc", waived), [])
+        sources = [lint.Source(f"server/a{i}.cc", waived) for i in range(11)]
+        self.assertEqual(list(lint.check_retry_counts(sources[:10])), [])
+        self.assertEqual([offence.rule for offence in lint.check_retry_counts(sources)], ["direct_call"])
+
+
 class Program(unittest.TestCase):
     def test_the_exit_code_tells(self):
         script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "lint.py")

@@ -45,6 +45,7 @@ Result<Bytes> RedisForwarder::Run(StoreId store, ByteView work, FunctionRef<bool
   Bytes result;
   bool has_permitted = false;
   Instant heard_at = runtime_.clock.Now();
+  // lint: allow(retry_loop) Each round is another step of a conversation, which has no deadline of its own.
   for (int failures = 0;;) {
     const Deadline deadline = Deadline::After(runtime_.clock.Now(), kForwardAttemptTimeout.Get());
     const RpcReply answer = Caller(runtime_, rpc_).CallOnce(store, {RedisMethod::kForward, request.Encode()}, deadline);

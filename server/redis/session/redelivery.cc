@@ -96,6 +96,7 @@ RedisRedelivery::RedisRedelivery(RedisService& service, std::vector<std::string>
 
 void RedisRedelivery::Run() {
   Runtime& runtime = service_.runtime();
+  // lint: allow(retry_loop) This is periodic work. Its deadline only bounds one round.
   while (true) {
     runtime.scheduler.SleepFor(kReceiptReviewPause);
     std::vector<Bytes> expired;
