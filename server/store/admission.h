@@ -15,25 +15,27 @@ namespace orrery {
 
 struct Runtime;
 
-/// How many bytes of writes may be in work. From `write_bytes_max` it falls to 1, which lets one write in at a time,
-/// just before the engine would stall. Pure.
+/// Returns how many bytes of writes may be in progress. As the engine's backlog grows, this falls from
+/// `write_bytes_max` to 1, which admits one write at a time, just before the engine would stall. Pure.
 uint64_t WriteWindow(const EngineBacklog& backlog, const StoreOptions& options);
 
-/// Bounds the raw writes and prewrites that a store has accepted and not answered. Commits, rollbacks and heartbeats do
-/// not pass here: refusing them would keep locks. Owned by the node; outlives its tickets. Never suspends.
+/// Limits the bytes of raw writes and prewrites that a store has accepted and not yet answered. Commits, rollbacks and
+/// heartbeats bypass it, because refusing them would prolong locks. Owned by the node; it must outlive its tickets.
+/// Never suspends.
 class Admission {
  public:
-  /// A region is stuck while one of its writes has been in work for so long. That is noticed within as long again.
+  /// A region counts as stuck once one of its writes has been in progress for this long. Detection can take twice as
+  /// long.
   static constexpr Duration kStuckAfter = milliseconds(500);
 
-  /// What the window is charged with for one write.
+  /// The share of the write window that one write occupies.
   struct Charge {
-    int64_t period = 0;  ///< Of kStuckAfter, in which it came.
+    int64_t period = 0;  ///< The write's arrival time, in units of kStuckAfter.
     RegionId region;
     uint64_t bytes = 0;
   };
 
-  /// A write in work, until it is destroyed.
+  /// Holds an admitted write's share of the window, and releases it on destruction.
   class Ticket {
    public:
     Ticket() = default;
@@ -55,14 +57,14 @@ class Admission {
     Charge charge_;
   };
 
-  /// The references outlive it.
+  /// The arguments must outlive this object.
   Admission(Runtime& runtime, Engine& engine, const StoreOptions& options)
       : runtime_(runtime), engine_(engine), options_(options), window_(options.write_bytes_max) {}
 
-  /// `bytes`: of its keys and values. kBusy names the limit; a write is never refused for its own size. Nor is it
-  /// refused if all writes in work are of a larger power of two: large writes cannot starve small ones, and those add
-  /// less than twice the smallest of them. While n regions are stuck, the others share a further (n + 1)th of the
-  /// window.
+  /// Admits a write whose keys and values total `bytes`, or returns kBusy with the name of the limit. A write is never
+  /// refused for its own size. It is also admitted if all writes in progress are in a larger power-of-two size class,
+  /// so large writes cannot starve small ones; such small writes add less than twice the smallest large one. While n
+  /// regions are stuck, the other regions share a further 1/(n + 1) of the window.
   Result<Ticket> Admit(RegionId region, uint64_t bytes);
 
   uint64_t bytes() const { return bytes_; }
@@ -80,7 +82,7 @@ class Admission {
   uint64_t window_;
   Instant next_look_ = Instant::Min();
   uint64_t bytes_ = 0;
-  std::array<uint32_t, 65> writes_by_width_{};  ///< In work, by the bit width of their size.
+  std::array<uint32_t, 65> writes_by_width_{};  ///< The number of writes in progress, by the bit width of their size.
   boost::container::flat_map<std::pair<RegionId, int64_t>, uint64_t> bytes_by_period_;
   uint64_t refused_ = 0;
 };

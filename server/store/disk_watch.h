@@ -9,22 +9,22 @@ namespace orrery {
 class Committer;
 struct Runtime;
 
-/// Measures fsyncs, and notices a disk that hangs. It watches those of real writes, so a store without any looks
-/// healthy until the first. Owned by the node.
+/// Measures fsync latency and detects a disk that hangs. It observes only the fsyncs of real writes, so an idle store
+/// looks healthy until its next write. Owned by the node.
 class DiskWatch {
  public:
-  /// The disk counts as slow for so long after an overdue fsync, so that leaders do not return between two of them.
+  /// The disk counts as slow for this long after an overdue fsync, so that leaders do not return between two stalls.
   static constexpr Duration kSlowFor = seconds(10);
 
-  /// Begins to watch. An fsync is overdue after `timeout`. The references outlive it.
+  /// Starts monitoring. An fsync is overdue after `timeout`. The references must outlive this object.
   DiskWatch(Runtime& runtime, const Committer& committer, Duration timeout);
 
-  /// For how long writes have waited without any fsync ending. Time in which the process was paused does not count.
+  /// How long writes have waited without any fsync completing. Time in which the process was paused does not count.
   Duration sync_waiting() const { return waiting_; }
-  /// An fsync is overdue now.
+  /// Returns true if an fsync is overdue now.
   bool stalled() const { return waiting_ >= timeout_; }
   bool slow() const { return slow_left_ > Duration(0); }
-  /// How long recent fsyncs took; zero if there were too few.
+  /// The median duration of recent fsyncs; zero if there were too few.
   Duration usual_sync() const { return usual_sync_.Get(); }
 
  private:

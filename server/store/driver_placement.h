@@ -13,21 +13,22 @@
 
 namespace orrery {
 
-/// Where a starting process looks for its placement driver.
+/// Tells a starting process where to look for PD.
 struct DriverHint {
-  std::vector<StoreId> members;  ///< Not empty.
-  KnownCluster known;            ///< What the process knew before its restart.
+  std::vector<StoreId> members;  ///< The stores that are believed to run PD. It is never empty.
+  KnownCluster known;            ///< What the process knew about the cluster before its restart.
 };
 
-/// nullopt: the cluster has no placement driver. The configuration may be older than the driver, so the disk is asked
-/// too. `groups`: the Raft groups of this store. Adds the addresses that it finds to the address book. Suspends.
+/// Finds PD's members, or returns nullopt if the cluster has no PD. The configuration may predate PD, so this also
+/// reads the data directory, and adds the addresses found there to the address book. `groups` lists the Raft groups of
+/// this store. Suspends.
 std::optional<DriverHint> FindDriver(Runtime& runtime, const StoreConfig& config, const std::vector<RegionId>& groups);
 
-/// Placement in a cluster with a placement driver: the client of the driver, the driver's service, and the store's
-/// agent. Its counterpart is StaticPlacement. Owned by the node. Nothing here suspends.
+/// Holds the placement components of a store in a cluster with PD: the PD client, the PD service and the store's agent.
+/// StaticPlacement is its counterpart for a cluster without PD. Owned by the node. Nothing here suspends.
 class DriverPlacement {
  public:
-  /// The references outlive it.
+  /// The dependencies, which must outlive this object.
   struct Parts {
     Runtime& runtime;
     const StoreConfig& config;
@@ -47,14 +48,15 @@ class DriverPlacement {
   explicit DriverPlacement(const Parts& parts);
 
   void RegisterAt(RpcServer& server);
-  /// Begins to report to the driver and to keep the time by it. Requires: the store is started.
+  /// Starts reporting to PD and following PD's time. Requires: the store is started.
   void Start();
-  /// This store's replica of `region` was removed.
+  /// Called when this store's replica of `region` was removed. If that is PD's region, the PD client learns its
+  /// members.
   void OnReplicaRemoved(const Region& region);
 
   RpcClient& rpc() { return parts_.rpc; }
   PdClient& pd() { return pd_; }
-  /// Null in a process that holds no data, and before Start.
+  /// The store's agent; null before Start, and in a process that holds no data.
   const StoreAgent* agent() const { return agent_ ? &*agent_ : nullptr; }
   StoreAgent* agent() { return agent_ ? &*agent_ : nullptr; }
 
@@ -66,7 +68,8 @@ class DriverPlacement {
   PdService service_;
   std::optional<MergeDriver> merges_;
   std::optional<StoreAgent> agent_;
-  std::optional<PdMemberKeeper> members_;  ///< With placement.pd_members.
+  /// Present only if this process plans placement and placement.pd_members is not 0.
+  std::optional<PdMemberKeeper> members_;
   Task clock_;
 };
 

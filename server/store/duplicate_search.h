@@ -13,45 +13,45 @@ namespace orrery {
 
 /// Looks for a second process with this store's id, and decides whether this one may run.
 ///
-/// It asks as a client: two processes with one id take each other's connections away, and other stores may refuse
-/// either of them. Each process decides only about itself, and only while the other one answers, so a store whose old
-/// process is dead is never refused. Every request is one that release 0.1.0 answers or rejects as unknown.
+/// It connects as a client, because two processes with one id displace each other's connections, and other stores may
+/// refuse either of them. Each process decides only about itself, and only while the other one answers, so a store
+/// whose old process is dead is never refused. Every request is one that release 0.1.0 answers or rejects as unknown.
 class DuplicateSearch {
  public:
   struct Parts {
-    /// Its network has a client's id, and nobody else uses it. Its address book holds the stores of the cluster file.
-    /// Outlives the search.
+    /// A runtime with a client's node id, for this search alone. Its address book holds the stores of the cluster file.
+    /// It must outlive the search.
     Runtime& client;
-    /// Where this process listens, "host:port".
+    /// The address on which this process listens, as "host:port".
     std::string listen_address;
   };
 
   /// Does not suspend.
   DuplicateSearch(const Parts& parts, const StoreConfig& config);
 
-  /// For a process that does not listen yet. kAlreadyExists: another process answers with this id, at an address that
-  /// the configuration or the cluster has for it. Suspends, for 1.5 s at most.
+  /// Checks for a duplicate before this process listens. Returns kAlreadyExists if another process answers with this
+  /// id, at an address that the configuration or the cluster has for it. Suspends for at most 1.5 s.
   Status CheckBeforeStart();
-  /// For a process that runs, and finds one that was paused or cut off at its start. The one whose address the cluster
-  /// uses stays; if the cluster does not say, the older one. Suspends until this process has to exit, and returns
-  /// kAlreadyExists with the reason.
+  /// Watches for a duplicate that was paused or unreachable when this process started. The process whose address the
+  /// cluster uses stays; if that is unknown, the older one stays. Suspends until this process has to exit, and then
+  /// returns kAlreadyExists with the reason.
   Status AwaitDuplicate();
 
  private:
-  /// At most one flag is set; neither if this process stays.
+  /// A duplicate process, and why it takes precedence. At most one flag is set, and neither if this process stays.
   struct Sighting {
     std::string address;
     bool is_in_use = false;
     bool is_older = false;
   };
-  /// Where the store may be.
+  /// The addresses at which a process with this store's id may be running.
   struct Whereabouts {
     std::set<std::string> addresses;
-    std::set<std::string> dialled_first;  ///< By any of the witnesses.
+    std::set<std::string> dialled_first;  ///< The addresses that some other store tries first.
   };
 
   Deadline In(Duration span) const;
-  // These suspend; `timeout` is for each round of requests.
+  // The steps of the search. Each suspends, and `timeout` applies to each round of requests.
   Sighting Look(Duration timeout);
   Whereabouts AskWitnesses(Duration timeout);
   std::string AskPlacementDriver(Duration timeout);
@@ -61,9 +61,9 @@ class DuplicateSearch {
   const StoreId store_;
   const std::string address_;
   const std::string listen_address_;
-  const std::string listed_address_;  ///< In the cluster file; may be empty.
+  const std::string listed_address_;  ///< This store's address in the cluster file; empty if it has none.
   const std::vector<StoreId> drivers_;
-  const std::vector<StoreId> witnesses_;  ///< Other stores, which are asked where this one is.
+  const std::vector<StoreId> witnesses_;  ///< The other stores that are asked for this store's address.
   const Instant started_;
   RpcTransport transport_;
   RpcClient rpc_;

@@ -16,18 +16,20 @@ class Store;
 class StoreFitness;
 struct Runtime;
 
-/// Whether the leader `peer` could count on its member `member` at once: it follows by the log, and is not far behind.
+/// Returns true if the leader `peer` replicates to `member` from the log, and `member` is at most 1024 entries behind
+/// the commit index. The leader itself is always caught up.
 bool IsCaughtUp(const Peer& peer, PeerId member);
 
-/// Hands the store's leaderships, the placement driver's included, to voters on stores with a lower leader rank
-/// (api/leader_rank.h). It needs no placement driver. Owned by the node.
+/// Transfers the store's leaderships, including that of PD, to voters on stores with a lower leader rank
+/// (api/leader_rank.h). It works without PD. Owned by the node.
 class LeaderHandover {
  public:
-  /// Unless the disk is stalled or full, a new leader waits so long, and so does one whose transfer has failed. Writes
-  /// wait during a transfer, and the placement driver may have moved the leader in order to remove its predecessor.
+  /// The delay before a new leader transfers its leadership, and before a failed transfer is retried. Writes wait
+  /// during a transfer, and PD may have moved the leader in order to remove its predecessor. There is no delay if the
+  /// disk is stalled or full, or if the store's rank has just become worse.
   static constexpr Duration kPause = seconds(5);
 
-  /// The references outlive it.
+  /// The dependencies, which must outlive this object.
   struct Parts {
     Runtime& runtime;
     Store& store;
@@ -37,7 +39,7 @@ class LeaderHandover {
     Duration sync_timeout;
   };
 
-  /// Begins to watch. Does not suspend.
+  /// Starts the background task. Does not suspend.
   explicit LeaderHandover(const Parts& parts);
 
  private:
@@ -45,11 +47,11 @@ class LeaderHandover {
     Term term;
     Instant due;
   };
-  /// Another store that has answered, and whose disk works.
+  /// A store that could take leaderships: it has answered, and its disk works.
   struct Candidate {
-    Incarnation incarnation;  ///< Invalid for a store of release 00001bd, which cannot be asked.
+    Incarnation incarnation;  ///< Invalid for a store of release 0.1.0, which does not report it.
     uint32_t rank = 0;
-    size_t handed = 0;  ///< Leaderships, in this round.
+    size_t handed = 0;  ///< The number of leaderships transferred to it in this round.
   };
   using Candidates = std::map<StoreId, Candidate>;
 
@@ -59,7 +61,7 @@ class LeaderHandover {
   const RegionMember* Successor(const Peer& peer, const Candidates& candidates) const;
 
   const Parts parts_;
-  uint32_t rank_ = 0;  ///< At the last look.
+  uint32_t rank_ = 0;  ///< This store's leader rank at the last check.
   std::map<RegionId, Attempt> attempts_;
   Task loop_;
 };

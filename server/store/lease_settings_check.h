@@ -11,9 +11,10 @@ class ProcessService;
 class RpcClient;
 struct Runtime;
 
-/// A leader's lease is safe only if its voters count time as it does. The returned task asks each of `peers` until it
-/// has answered once, and ends this process with kInvalidArgument if one that started earlier has another raft.tick_ms
-/// or raft.election_ticks, unless neither reads under a lease. The references outlive the task. Does not suspend.
+/// Checks that other stores have this store's lease timing, because a lease is safe only if leader and voters count
+/// time alike. The returned task polls each of `peers` until it is known to agree. It ends this process with
+/// kInvalidArgument if a peer that started earlier has another raft.tick_ms or raft.election_ticks, unless neither uses
+/// lease reads. The references must outlive the task. Does not suspend.
 Task CheckLeaseSettings(Runtime& runtime, RpcClient& rpc, const ProcessService& self, std::set<StoreId> peers);
 
 }  // namespace orrery

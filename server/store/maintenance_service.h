@@ -10,10 +10,12 @@ class RpcServer;
 class SpaceWatch;
 struct Runtime;
 
-/// What operators ask of one process: ClusterMethod::kCompact and kLogLevel. Owned by the node. Nothing here suspends.
+/// Serves operators' maintenance requests for one process: ClusterMethod::kCompact and kLogLevel. Owned by the node. No
+/// public function suspends.
 class MaintenanceService {
  public:
-  /// The references outlive it. `apply_lag`: how long after a commit a follower has usually applied it.
+  /// `apply_lag` is how long a follower usually takes to apply a committed entry. The references must outlive this
+  /// object.
   MaintenanceService(Runtime& runtime, Engine& engine, SpaceWatch& space, Duration apply_lag)
       : runtime_(runtime), engine_(engine), space_(space), apply_lag_(apply_lag) {}
 
@@ -22,7 +24,7 @@ class MaintenanceService {
  private:
   Result<Bytes> AnswerCompact(ByteView request);
   Result<Bytes> SetLogLevel(ByteView request);
-  /// Suspends.
+  /// Compacts the engine once and records the result in `last_`. Suspends.
   void Compact();
   uint64_t EngineBytes();
 
@@ -32,7 +34,8 @@ class MaintenanceService {
   const Duration apply_lag_;
   clusterpb::CompactResponse last_;
   uint64_t steps_ = 0;
-  bool is_wanted_ = false;  ///< Another one: what was deleted since the present one began must go as well.
+  /// True if another compaction must run, to cover what was deleted since the current one began.
+  bool is_wanted_ = false;
   Task compaction_;
 };
 

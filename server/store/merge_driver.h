@@ -15,24 +15,24 @@ class RpcClient;
 class Store;
 struct Runtime;
 
-/// Carries out the merges whose targets this store leads (raft/region/merge.h), and ends those that earlier leaders
-/// have left. Owned by the node. No public function suspends.
+/// Carries out the region merges whose targets this store leads (raft/region/merge.h), and finishes or abandons those
+/// that earlier leaders began. Owned by the node. No public function suspends.
 class MergeDriver {
  public:
-  /// Begins to look for merges under way. The references outlive it.
+  /// Starts polling for unfinished merges. The arguments must outlive this object.
   MergeDriver(Runtime& runtime, Store& store, RpcClient& rpc, PdClient& pd);
 
-  /// Begins to merge the region that starts at `source_begin` into `target`. Does nothing unless that is its left
-  /// neighbour on the same stores, and all of them are ready.
+  /// Begins to merge the region that starts at `source_begin` into `target`. Does nothing unless the source is the
+  /// target's left neighbour, both are on the same stores, and all those stores are ready.
   void Begin(RegionId target, ByteView source_begin);
 
  private:
   using Answers = std::vector<Result<clusterpb::MergeResponse>>;
 
   void Spawn(RegionId target, std::optional<MergeAttempt> fresh);
-  /// MergeRole::kNone unless this store leads the target.
+  /// Returns the merge state of `target`. Its role is MergeRole::kNone unless this store leads that region.
   MergeState StateOf(RegionId target);
-  // These suspend.
+  // The steps of a merge. Drive, AwaitFrozen, Thaw and Ask suspend.
   void Drive(RegionId target);
   bool AwaitFrozen(const MergeAttempt& attempt);
   bool Thaw(const MergeAttempt& attempt);

@@ -31,7 +31,7 @@ bool ShowsRemoval(const Region& known, const Peer& peer) {
 }
 
 bool MayBeOrphan(const Peer& peer) {
-  // Release 00001bd did not store the version of a replica that waits for its first snapshot.
+  // Release 0.1.0 did not store the version of a replica that waits for its first snapshot.
   if (!peer.initialised()) return peer.region().epoch.version > 0;
   return !peer.raft().leader().valid() || peer.conf().IsLearner(peer.id()) || peer.frozen();
 }

@@ -13,18 +13,18 @@ class PdClient;
 class Store;
 struct Runtime;
 
-/// The regions with keys in [begin, end), as far as the placement driver knows. Errors of PdClient. Suspends.
+/// Returns the regions that overlap [begin, end) according to PD, or an error of PdClient. Suspends.
 Result<std::vector<Region>> RegionsKnownToDriver(PdClient& pd, const Bytes& begin, const Bytes& end, Deadline deadline);
 
-/// A replica that was removed while its store was away learns of it from the members that it knows. If they have all
-/// left since, or the region was merged away, only the placement driver can tell, and until then the replica keeps
-/// other regions off its keys. Owned by the store's agent.
+/// Removes orphans: replicas that were removed from their region while their store was unreachable. A replica normally
+/// learns of its removal from the members that it knows. If they have all left, or the region was merged away, only PD
+/// knows, and the orphan keeps other regions off its keys. Owned by the store's agent.
 class OrphanRemover {
  public:
-  /// The references outlive it.
+  /// The arguments must outlive this object.
   OrphanRemover(Runtime& runtime, Store& store, PdClient& pd) : runtime_(runtime), store_(store), pd_(pd) {}
 
-  /// Asks about some of the replicas that have looked like orphans for a while. Suspends, for about a second at most.
+  /// Checks a batch of long-suspected replicas with PD, and removes the orphans. Suspends for about a second at most.
   void Run();
 
  private:
@@ -33,7 +33,7 @@ class OrphanRemover {
   Runtime& runtime_;
   Store& store_;
   PdClient& pd_;
-  std::map<RegionId, Instant> suspects_;  ///< And when to ask about them next.
+  std::map<RegionId, Instant> suspects_;  ///< The suspected orphans, and when to check each with PD next.
 };
 
 }  // namespace orrery

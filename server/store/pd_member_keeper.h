@@ -15,28 +15,28 @@ class Store;
 class VersionGate;
 struct Runtime;
 
-/// Changes the placement driver's own members as PlanPdMembers says, one change at a time, while this process leads it.
-/// Owned by the node.
+/// Changes PD's own membership as PlanPdMembers decides, one change at a time, while this process leads PD. Owned by
+/// the node.
 class PdMemberKeeper {
  public:
-  /// The references outlive it.
+  /// The dependencies, which must outlive this object.
   struct Parts {
     Runtime& runtime;
     Store& store;
     const PdLeader& leader;
     VersionGate& gate;
-    uint32_t wanted;  ///< PlacementConfig::pd_members; not 0.
+    uint32_t wanted;  ///< The number of members that PD should have (PlacementConfig::pd_members); never 0.
   };
 
-  /// Begins to watch. Does not suspend.
+  /// Starts the background task. Does not suspend.
   explicit PdMemberKeeper(const Parts& parts);
 
  private:
   void Look();
 
   const Parts parts_;
-  LogIndex members_since_;  ///< Peer::conf_since() at the last look,
-  Instant unchanged_from_;  ///< and when this leader first saw that.
+  LogIndex members_since_;  ///< The value of Peer::conf_since() at the last check.
+  Instant unchanged_from_;  ///< When this leader first saw the current membership.
   std::optional<PdMemberChange> logged_;
   Task loop_;
 };

@@ -15,10 +15,11 @@ class SlowLog;
 class SpaceWatch;
 class StoreFitness;
 
-/// Answers ClusterMethod::kInspect and kPrepareVersion, with or without a quorum. Owned by the node.
+/// Describes this process to others and prepares it for a cluster version. It answers ClusterMethod::kInspect and
+/// kPrepareVersion, even without a quorum. Owned by the node.
 class ProcessService {
  public:
-  /// The references outlive it.
+  /// The dependencies, which must outlive the service.
   struct Parts {
     Runtime& runtime;
     const StoreConfig& config;
@@ -29,14 +30,14 @@ class ProcessService {
     const DiskWatch& disk;
     const SpaceWatch& space;
     const SlowLog& slow_log;
-    /// Adds what is known of damage. Must not suspend.
+    /// Adds the store's known damage to an Activity. Must not suspend.
     std::function<void(clusterpb::Activity&)> describe_damage;
   };
 
   explicit ProcessService(const Parts& parts);
 
   void RegisterAt(RpcServer& server);
-  /// Does not suspend.
+  /// Returns this process's identity, versions, lease settings and fitness. Does not suspend.
   clusterpb::ProcessInfo Describe() const;
 
  private:

@@ -6,7 +6,8 @@ namespace orrery {
 
 class Store;
 
-/// Fills in `replica_sets`, `unapplied_entries` and `fences`. Wakes no region. Does not suspend.
+/// Describes the store's replicas in the fields `replica_sets`, `unapplied_entries` and `fences` of `activity`. Wakes
+/// no region. Does not suspend.
 void DescribeReplicas(const Store& store, clusterpb::Activity& activity);
 
 }  // namespace orrery

@@ -13,13 +13,15 @@ namespace orrery {
 class RequestObserver;
 struct Region;
 
-/// What the raw and the transactional service ask before a write, and tell after a request. All outlive the services.
+/// The components that the raw and transactional services consult before a write and notify after a request. All must
+/// outlive those services.
 struct RequestControls {
   SpaceWatch& space;
   Admission& admission;
   SlowLog& slow_log;
-  RequestObserver* observer = nullptr;  ///< May be null.
-  /// For a read whose answer would be too large, as StoreAgent::SplitForAnswer.
+  RequestObserver* observer = nullptr;  ///< Observes the requests; may be null.
+  /// Splits a region because the answer to a read would be too large, like StoreAgent::SplitForAnswer. The default does
+  /// nothing.
   std::function<Status(const Region&, Deadline)> split_for_answer = [](const Region&, Deadline) {
     return Status::Ok();
   };

@@ -11,22 +11,25 @@ namespace orrery {
 /// of its event loop. Only a minority of the stores can be slow. Pure.
 class SlowVerdict {
  public:
-  /// A store is slow once it has lagged for so much longer than it has not,
+  /// A store becomes slow once the time for which it has lagged exceeds the time for which it has kept up by this much.
   static constexpr Duration kSlowAfter = seconds(8);
-  /// and until it has not for so long. Each relapse doubles this, up to kRecoveryMax, unless another store waits
-  /// for its place in the minority. For that one the first verdict ends at once.
+  /// A slow store recovers after keeping up for this long. Each relapse doubles the time, up to kRecoveryMax. If
+  /// another store is waiting to be declared slow, a store that keeps up recovers at once the first time, and after
+  /// kRecoveryMin on a relapse.
   static constexpr Duration kRecoveryMin = seconds(30);
   static constexpr Duration kRecoveryMax = minutes(10);
 
-  /// A store lags while it takes twice as long as is typical for the others, plus `margin`. Zero: it never does.
+  /// A store lags while it takes more than twice the others' median time plus `margin`. A zero margin disables the
+  /// check.
   explicit SlowVerdict(Duration margin) : margin_(margin) {}
 
-  /// The measurements after another `passed`. `loop_delay`: how late its timers usually are.
+  /// Updates the verdict with new measurements, taken `passed` after the last ones. `loop_delay` is how late this
+  /// store's timers usually fire.
   void Look(Duration passed, const clusterpb::Fitness& own, const std::vector<const clusterpb::Fitness*>& others,
             Duration loop_delay = {});
-  /// NOT_SLOW, or the cause.
+  /// Why the store is slow, or NOT_SLOW.
   clusterpb::Fitness::Slowness slowness() const { return slowness_; }
-  /// As Fitness::slow_next.
+  /// Returns true if the store would be slow, but for the limit of a minority. It is sent as Fitness::slow_next.
   bool is_next() const { return slowness_ == clusterpb::Fitness::NOT_SLOW && lagging_for_ >= kSlowAfter; }
 
  private:
@@ -36,7 +39,7 @@ class SlowVerdict {
   Duration margin_;
   Duration lagging_for_{};
   Duration keeping_up_for_{};
-  Duration recovery_{};  ///< Zero: it has not been slow lately.
+  Duration recovery_{};  ///< How long the store must keep up to recover; zero if it has not been slow lately.
   clusterpb::Fitness::Slowness slowness_ = clusterpb::Fitness::NOT_SLOW;
 };
 

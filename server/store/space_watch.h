@@ -17,43 +17,44 @@ class Store;
 struct ReplicaInput;
 struct Runtime;
 
-/// The level for so many free bytes. A store that is short of space needs some more than the reserve to recover, so
-/// that it does not alternate. Pure.
+/// Returns the space level for `free_bytes`, given the previous level `before`. To recover, a store needs an eighth of
+/// the reserve more than the threshold, so that the level does not oscillate. Pure.
 SpaceLevel LevelOfSpace(uint64_t free_bytes, uint64_t reserve_bytes, SpaceLevel before);
 
-/// Keeps client load from filling the disk (SpaceLevel). While any store of its regions is short of space, it exchanges
-/// levels with them all; otherwise it sends nothing. Owned by the node. Nothing here suspends.
+/// Monitors free disk space, and keeps client writes from filling the disk (SpaceLevel). While any store that shares a
+/// region with this one is short of space, it exchanges levels with all of them; otherwise it sends nothing. Owned by
+/// the node. No public function suspends.
 class SpaceWatch {
  public:
-  /// Begins to watch. The references outlive it. With a reserve of 0 it only measures.
+  /// Starts monitoring. With a reserve of 0 it only measures. The references must outlive this object.
   SpaceWatch(Runtime& runtime, Store& store, RpcClient& rpc, uint64_t reserve_bytes);
 
   void RegisterAt(RpcServer& server);
 
   SpaceLevel level() const { return level_; }
-  /// Whether this store is short of space, or one with which it shares a region.
+  /// Returns true if this store, or one with which it shares a region, is short of space.
   bool IsAnyShort() const;
-  /// Of the file system, with the reserve; nullopt if it is not known.
+  /// The free bytes of the file system, including the reserve; nullopt if they are unknown.
   std::optional<uint64_t> free_bytes() const { return free_bytes_; }
   uint64_t used_bytes() const { return used_bytes_; }
   uint64_t reserve_bytes() const { return reserve_bytes_; }
-  /// As StoreReport::refilling.
+  /// True if the store deleted its damaged data for lack of space and still lacks replicas (StoreReport::refilling).
   bool refilling() const { return refilling_; }
   void set_refilling(bool refilling) { refilling_ = refilling; }
   /// Fills in the capacity, the free bytes, the level, and whether the store is refilling.
   void Describe(StoreReport& report) const;
 
-  /// Whether the leader `peer` may propose a write. kNoSpace: it adds data, and no majority has room. kBusy: it has to
-  /// wait for another leader, or for a compaction.
+  /// Checks that the leader `peer` may propose a write. Returns kNoSpace if the write adds data and no majority has
+  /// free space, and kBusy if it has to wait for another leader or for a compaction.
   Status CheckWrite(const Peer& peer, bool adds_data);
-  /// As StoreParts::has_room.
+  /// Returns true if the replica `peer` has the disk space to accept `input`. It implements StoreParts::has_room.
   bool HasRoom(const Peer& peer, ReplicaInput input);
   /// Reads the free space now, and returns the level.
   SpaceLevel Measure();
 
  private:
   struct Heard {
-    Incarnation incarnation;  ///< Invalid for a store of release 00001bd.
+    Incarnation incarnation;  ///< Invalid for a store of release 0.1.0.
     SpaceLevel level = SpaceLevel::kOk;
     Instant at;
   };
@@ -64,7 +65,7 @@ class SpaceWatch {
   void Note(StoreId store, Incarnation incarnation, SpaceLevel level);
   Bytes Notice() const;
   bool MayUseReserve(const Peer& peer, bool is_small) const;
-  /// nullopt if it does not answer.
+  /// Returns the space level of `store`; nullopt if it does not answer or has another incarnation.
   std::optional<SpaceLevel> LevelOf(const StoreLife& store) const;
   bool HasMajority(const Peer& peer, SpaceLevel below, bool with_self) const;
 
@@ -74,12 +75,14 @@ class SpaceWatch {
   const uint64_t reserve_bytes_;
   SpaceLevel level_ = SpaceLevel::kOk;
   std::optional<uint64_t> free_bytes_;
-  uint64_t recent_bytes_ = 0;  ///< That HasRoom has let into the reserve; it decays.
+  /// The bytes that HasRoom has recently admitted into the reserve. The count halves at each poll.
+  uint64_t recent_bytes_ = 0;
   uint64_t used_bytes_ = 0;
   uint64_t capacity_bytes_ = 0;
   uint64_t written_at_measure_ = 0;
   std::map<StoreId, Heard> others_;
-  bool has_exchanged_ = false;  ///< Since a store became short of space: who has not answered does not count.
+  /// True once levels were exchanged during this shortage. From then on, stores that have not answered do not count.
+  bool has_exchanged_ = false;
   bool refilling_ = false;
   Task exchange_;
   Task count_files_;

@@ -14,19 +14,20 @@ class KnownTime;
 class Store;
 struct Runtime;
 
-/// Placement in a cluster without a placement driver: one region holds every key, operators change its members by hand,
-/// and each store takes the time that a majority of the voters' wall clocks has reached. Such data cannot be converted,
-/// so this mode stays, and gets no new features. Its counterpart is DriverPlacement. Owned by the node. Nothing here
-/// suspends.
+/// Holds the placement components of a store in a cluster without PD. One region holds every key, operators change its
+/// members by hand, and each store uses the time that a majority of the voters' wall clocks has reached. The data of
+/// such a cluster cannot be converted, so this mode stays, but gets no new features. DriverPlacement is its counterpart
+/// for a cluster with PD. Owned by the node. No public function suspends.
 class StaticPlacement {
  public:
-  /// Whether a store with these Raft groups may belong to such a cluster.
+  /// Returns true if a store with these Raft groups may belong to a cluster without PD.
   static bool Allows(const std::vector<RegionId>& groups);
-  /// For a store that is configured with a placement driver: kInvalidArgument if its cluster was founded without one.
+  /// Returns kInvalidArgument if the store's cluster was founded without PD. Call it for a store that is configured
+  /// with PD.
   static Status CheckNotStatic(Store& store);
 
-  /// Begins to keep `time`, which stays 0 until the store has a replica and a majority has answered. The references
-  /// outlive it.
+  /// Starts updating `time`, which stays 0 until the store has a replica and a majority has answered. The arguments
+  /// must outlive this object.
   StaticPlacement(Runtime& runtime, Store& store, MajorityClock& clocks, KnownTime& time);
 
  private:

@@ -17,14 +17,15 @@ struct Runtime;
 
 inline constexpr char kMaintenanceFile[] = "MAINTENANCE";
 
-/// Whether the store is in maintenance mode, which is a file in its directory. Errors of the disk. Suspends.
+/// Returns true if the store's directory holds kMaintenanceFile, which marks maintenance mode, or an error of the disk.
+/// Suspends.
 Result<bool> IsInMaintenance(Runtime& runtime);
 
-/// Works out the store's leader rank (api/leader_rank.h), and answers ClusterMethod::kMaintenance. Owned by the node.
-/// Nothing here suspends.
+/// Computes the store's leader rank (api/leader_rank.h), and answers ClusterMethod::kMaintenance. Owned by the node. No
+/// public function suspends.
 class StoreFitness {
  public:
-  /// The references outlive it.
+  /// The dependencies, which must outlive this object.
   struct Parts {
     Runtime& runtime;
     const StoreConfig& config;
@@ -32,7 +33,7 @@ class StoreFitness {
     const DiskWatch& disk;
     const SpaceWatch& space;
     const StoreDirectory& directory;
-    bool in_maintenance = false;  ///< At the start.
+    bool in_maintenance = false;  ///< True if the store starts in maintenance mode.
   };
 
   explicit StoreFitness(const Parts& parts);
@@ -40,7 +41,8 @@ class StoreFitness {
   void RegisterAt(RpcServer& server);
 
   uint32_t rank() const;
-  /// The rank without a stalled or full disk, which may pass at any moment and concerns only Raft leaders.
+  /// Returns the leader rank without regard to a stalled or full disk, which may be brief and matters only to Raft
+  /// leaders.
   uint32_t lasting_rank() const;
   bool in_maintenance() const { return in_maintenance_; }
   clusterpb::Fitness Describe() const;

@@ -46,7 +46,7 @@ Result<StoreOrders> StoreReporter::Report(const StoreReport& report, Deadline de
 }
 
 Result<StoreOrders> StoreReporter::ReportStore(const StoreReport& report, Deadline deadline) {
-  // Release 00001bd would average capacities with the zeros of its own stores.
+  // Release 0.1.0 would average capacities with the zeros of its own stores.
   const StoreReport old_form{.life = report.life, .replicas = report.replicas, .leaders = report.leaders};
   if (config_.version_max == kFirstClusterVersion) return pd_.Report(old_form, deadline);
   clusterpb::ReportStoreRequest request;

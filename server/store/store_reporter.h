@@ -10,34 +10,35 @@ namespace orrery {
 
 class VersionGate;
 
-/// Sends a store's registration and reports in the newest form that the placement driver's leader understands.
-/// Register and Report suspend, have the errors of PdClient, and may be called by several fibers at once.
+/// Sends a store's registration and reports to PD, in the newest format that PD's leader understands. Register and
+/// Report suspend, return the errors of PdClient, and may be called by several fibers at once.
 class StoreReporter {
  public:
-  /// The placement driver's answer to reports of regions.
+  /// PD's response to a batch of region reports.
   struct RegionOrders {
-    Term heard_by;  ///< The term of the leader that heard them, or an earlier one.
+    Term heard_by;  ///< The term of the PD leader that received the reports, or an earlier term.
     std::vector<Instruction> instructions = {};
-    std::vector<RegionId> refused = {};  ///< Something newer is known of them.
+    std::vector<RegionId> refused = {};  ///< The regions whose reports PD rejected as outdated or invalid.
   };
 
-  /// The references outlive it.
+  /// The arguments must outlive this object.
   StoreReporter(PdClient& pd, VersionGate& gate, const StoreConfig& config) : pd_(pd), gate_(gate), config_(config) {}
 
-  /// What the placement driver must know of a data directory to accept it.
+  /// What PD must know about a data directory to accept it.
   struct Directory {
-    uint32_t replicas = 0;    ///< Of data regions.
-    bool is_founder = false;  ///< `ctl init` has adopted it, so its store has had no earlier one.
+    uint32_t replicas = 0;    ///< The number of replicas of data regions that it holds.
+    bool is_founder = false;  ///< True if `ctl init` initialised this directory, which is then the store's first.
   };
-  /// Prepares the cluster's version first if that is required.
+  /// Registers the store with PD. If PD requires it, this first prepares the store for the cluster's version.
   Status Register(const Registration& store, const Directory& directory, Deadline deadline);
   Result<StoreOrders> Report(const StoreReport& report, Deadline deadline);
-  /// After an error any of them may have been heard. Requires: at most kRegionReportsMax.
+  /// Reports regions to PD. After an error, PD may have received any of them. Requires: at most kRegionReportsMax
+  /// reports.
   Result<RegionOrders> Report(std::span<const RegionReport> reports, Deadline deadline);
 
-  /// Whether several reports of regions take only one request. Does not suspend.
+  /// Returns true if several region reports are sent in one request. Does not suspend.
   bool batches() const;
-  /// Of the leader that last answered a report of the store. Does not suspend.
+  /// The term of the PD leader that last answered a store report. Does not suspend.
   Term pd_term() const { return pd_term_; }
 
  private:
@@ -50,7 +51,7 @@ class StoreReporter {
   VersionGate& gate_;
   const StoreConfig& config_;
   Term pd_term_;
-  StoreId pd_leader_;  ///< Who led in that term.
+  StoreId pd_leader_;  ///< The store that led PD in `pd_term_`.
 };
 
 }  // namespace orrery

@@ -11,31 +11,33 @@ class RpcClient;
 class StoreDirectory;
 struct Runtime;
 
-/// A process's part in raising the cluster version. Once prepared for a version, its directory refuses older programs,
-/// and it makes only such processes members that are prepared as well. Owned by the node.
+/// Carries out one process's part in raising the cluster version. Once the process is prepared for a version, its
+/// directory refuses older programs, and it adds only members that are prepared as well. Owned by the node.
 class VersionGate {
  public:
-  /// The references outlive it. `directory` is open.
+  /// The arguments must outlive this object, and `directory` must be open.
   VersionGate(Runtime& runtime, StoreDirectory& directory, Store& store, RpcClient& rpc)
       : runtime_(runtime), directory_(directory), store_(store), rpc_(rpc) {}
 
   Incarnation incarnation() const;
-  /// Durable.
+  /// The highest cluster version for which this store is durably prepared.
   uint32_t prepared_version() const;
-  /// Whether the cluster's version cannot be above the prepared one. A store on an empty disk is prepared only when it
-  /// registers or gets a replica.
+  /// Returns true if the cluster's version cannot be above the prepared one. A store on an empty disk is prepared only
+  /// when it registers or gets a replica.
   bool knows_version() const;
   void NoteRegistered() { is_registered_ = true; }
-  /// Ok if the store is prepared for `version`. Else kVersionMismatch, which names `feature`, or kNotMember while the
-  /// store does not know the cluster's version. Does not suspend.
+  /// Returns Ok if the store is prepared for `version`. Otherwise returns kVersionMismatch, which names `feature`, or
+  /// kNotMember while the store does not know the cluster's version. Does not suspend.
   Status Require(uint32_t version, std::string_view feature) const;
 
-  /// Ok once `version`, or a later one, is durable. kVersionMismatch: this program does not support it. kBusy while a
-  /// change of members that began earlier is under way. Errors of the disk. Suspends.
+  /// Durably prepares the store for `version`, unless it is prepared for that or a later one. Returns kVersionMismatch
+  /// if this program does not support it, kBusy while a membership change is in progress, or an error of the disk.
+  /// Suspends.
   Status Prepare(uint32_t version);
 
-  /// As orrery::ChangeMembers, after preparing those that join. kVersionMismatch names one that runs an older program;
-  /// kUnavailable, one that does not answer. Both change nothing. Suspends.
+  /// Prepares the joining stores for this store's version, and then calls orrery::ChangeMembers. Returns
+  /// kVersionMismatch if one of them runs an older program, and kUnavailable if one does not answer; the members are
+  /// then unchanged. Suspends.
   Status ChangeMembers(RegionId region, const MembershipWish& wish, Deadline deadline);
 
  private:
@@ -44,7 +46,7 @@ class VersionGate {
   Store& store_;
   RpcClient& rpc_;
   Mutex preparing_;
-  size_t changes_ = 0;  ///< Of members, under way.
+  size_t changes_ = 0;  ///< The number of membership changes in progress.
   bool is_registered_ = false;
 };
 

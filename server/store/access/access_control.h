@@ -17,22 +17,22 @@ namespace orrery {
 
 class RpcAnswerCheck;
 
-/// `identity` may be null.
+/// Returns the principal that a peer's certificate proves. A null `identity` gives the anonymous principal.
 Principal PrincipalOf(const PeerIdentity* identity);
-/// kUnknownOutcome: what the sender of a single request is told in place of an answer that it may no longer see.
+/// Returns the kUnknownOutcome error that replaces an answer which the caller has lost the right to see.
 Status AnswerWithheld();
 
-/// Decides every request and every answer of a store that runs with auth.required, and audits it. Owned by the node.
+/// Authorises and audits every request and every answer of a store that runs with auth.required. Owned by the node.
 /// Only LogIn suspends. The Check functions return the errors of RightsOf, and AccessDenied for what the caller may not
 /// do.
 class AccessControl final : public Authority {
  public:
   /// Returns the arguments of a request for the audit log, without secrets.
   using Describe = FunctionRef<std::string(ByteView request)>;
-  /// As GrpcHandler::CheckGrants.
+  /// Checks a call's keys against the caller's current rights, with the contract of GrpcHandler::CheckGrants.
   using GrantCheck = FunctionRef<std::optional<Status>(const Rights& now)>;
 
-  /// The references outlive it.
+  /// The arguments must outlive this object.
   AccessControl(Runtime& runtime, const AuthConfig& config, const PolicyKeeper& policy);
 
   Result<std::shared_ptr<const Rights>> RightsOf(const Principal& principal) const override;
@@ -41,14 +41,15 @@ class AccessControl final : public Authority {
   void AuditRefusal(std::string_view action, const Status& why) override;
   void AuditChange(const Principal& principal, std::string_view action) override;
 
-  /// For RpcServerOptions::authorize.
+  /// Authorises a native RPC. It implements RpcServerOptions::authorize.
   Status CheckRpc(const RpcContext& context, ByteView request);
-  /// For RpcServerOptions::make_answer_check.
+  /// Implements RpcServerOptions::make_answer_check for an authorised RPC. Returns null if its answer needs no check.
   std::unique_ptr<RpcAnswerCheck> MakeAnswerCheck(const RpcContext& context);
-  /// A gRPC method or an HTTP page. `rule` may be null. With Needs::kGrants, CheckRequest has to follow.
+  /// Authorises a call of a gRPC method or an HTTP page. A null `rule` refuses the call. If the rule has
+  /// Needs::kGrants, the caller must also call CheckRequest.
   Status CheckCall(const Principal& principal, const MethodRule* rule, std::string_view name, ByteView request,
                    Describe describe);
-  /// The keys of a data request that came by gRPC.
+  /// Checks that the caller has grants for the keys of a data request that arrived over gRPC.
   template <class Request>
   Status CheckRequest(const PeerIdentity* caller, const Request& request) {
     constexpr bool kAudited = std::is_same_v<Request, kvrpcpb::DeleteRangeRequest> ||
@@ -61,22 +62,23 @@ class AccessControl final : public Authority {
     return status;
   }
 
-  /// For a call that has just been admitted. Nothing: its answers need no check.
+  /// Records the rights under which a call was just admitted. Returns nullopt if its answers need no check.
   std::optional<Permit> PermitFor(const Principal& principal, const MethodRule& rule) const;
-  /// Whether an answer to that call may leave now. Also returns the error of Permit::CheckNoGrantLost.
+  /// Checks that the caller who holds `permit` may still receive an answer. It can also return the error of
+  /// Permit::CheckNoGrantLost.
   Status CheckAnswer(Permit& permit, const MethodRule& rule, std::string_view name);
   Status CheckAnswer(Permit& permit, const MethodRule& rule, std::string_view name, GrantCheck check_grants);
 
-  /// For services that restrict what an admitted request does. Null: the caller may do everything.
+  /// Returns the caller's rights, for services that restrict an admitted request. Null means that it may do everything.
   std::shared_ptr<const Rights> LimitsOf(const PeerIdentity* caller) const;
   uint64_t refusals() const { return audit_.refusals(); }
 
  private:
   using KeyCheck = FunctionRef<Status(const Rights&)>;
 
-  /// Audits a refusal.
+  /// Decides whether the principal has what `needs` requires, and audits a refusal.
   Status Check(const Principal& principal, Needs needs, std::string_view name, KeyCheck check_keys);
-  /// Audits as the rule says.
+  /// Works like Check, but also audits an allowed call and its arguments if the rule is audited.
   Status Admit(const Principal& principal, const MethodRule& rule, std::string_view name, ByteView request,
                Describe describe, KeyCheck check_keys);
   Status Decide(const Principal& principal, Needs needs, KeyCheck check_keys) const;

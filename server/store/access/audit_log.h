@@ -17,24 +17,24 @@ namespace orrery {
 
 struct Runtime;
 
-/// A serialized message of a generated `type` as one line, for the audit log. Fields that the type does not declare are
-/// left out, because nobody knows whether they are secret. Does not suspend.
+/// Formats a serialized message of a generated `type` as one line for the audit log. Fields that the type does not
+/// declare are left out, because they may be secret. Does not suspend.
 std::string DescribeMessage(const google::protobuf::Descriptor& type, ByteView bytes);
 
-/// Writes the lines of the component "audit" to the process's log, at every log level. Callers pass no secrets. Nothing
-/// here suspends.
+/// Records administrative calls and refusals in the process's log, as the component "audit", at every log level.
+/// Callers must pass no secrets. Nothing here suspends.
 class AuditLog {
  public:
-  /// So many refusals are written in a second. Further ones are only counted, or any client could fill the disk.
+  /// The most refusals that are logged per second. Further ones are only counted, so that no client can fill the disk.
   static constexpr uint32_t kRefusalsPerSecond = 100;
 
   explicit AuditLog(Runtime& runtime);
 
-  /// An administrative call was let through.
+  /// Logs an administrative call that was allowed.
   void Allowed(std::string_view user, std::string_view action, std::string_view arguments);
   void Refused(std::string_view action, const Status& why, std::string_view arguments = {});
 
-  /// Since the start, written or not.
+  /// The number of refusals since the process started, including those that were not logged.
   uint64_t refusals() const { return refusals_; }
 
  private:
@@ -43,7 +43,7 @@ class AuditLog {
   Runtime& runtime_;
   uint64_t refusals_ = 0;
   Instant second_ends_ = Instant::Min();
-  uint32_t written_ = 0;  ///< In this second, like the next.
+  uint32_t written_ = 0;  ///< The number of refusals logged in the current second.
   uint64_t omitted_ = 0;
   Timer omissions_;
 };

@@ -14,17 +14,18 @@ struct Runtime;
 /// most. A password that has matched is recognised again without that work.
 class PasswordChecker {
  public:
-  /// `derive` must be set.
+  /// `derive` is the key derivation function, and must not be null.
   PasswordChecker(Runtime& runtime, AuthConfig::DeriveKey derive) : runtime_(runtime), derive_(derive) {}
 
-  /// kBusy: too many others are waiting. Suspends; `hash` is copied for that.
+  /// Returns whether `password` matches `hash`, or kBusy after waiting 5 s for other checks. Suspends, so it takes a
+  /// copy of `hash`.
   Result<bool> Matches(ByteView password, accesspb::PasswordHash hash);
 
  private:
   Runtime& runtime_;
   AuthConfig::DeriveKey derive_;
   Mutex deriving_;
-  /// By PasswordHash::key: the key of a single iteration.
+  /// The passwords that have matched: maps PasswordHash::key to the key derived from the password in one iteration.
   std::map<Bytes, Bytes> matched_;
 };
 

@@ -14,29 +14,31 @@ class PdClient;
 class RpcServer;
 struct Runtime;
 
-/// The file in a data directory: an accesspb.Snapshot after a format byte, then the CRC-32C of both.
+/// The name of the file that holds a store's users and roles: a format byte, an accesspb.Snapshot, and the CRC-32C of
+/// both.
 inline constexpr char kAccessFile[] = "ACCESS";
 
-/// A store's copy of the users and roles. It follows the placement driver and keeps the copy on disk, so that a store
-/// that restarts while the placement driver is away neither opens up nor forgets a revocation. Owned by the node.
+/// A store's copy of the users and roles. It follows PD and keeps the copy on disk, so that a store that restarts while
+/// PD is unreachable still enforces the policy, including revocations. Owned by the node.
 class PolicyKeeper {
  public:
-  /// `enforces`: the store runs with auth.required. Without it, the copy is only updated on request.
+  /// `enforces` is true if the store runs with auth.required. Otherwise the copy is updated only on request.
   PolicyKeeper(Runtime& runtime, ClusterId cluster, bool enforces)
       : runtime_(runtime), cluster_(cluster), enforces_(enforces) {}
 
-  /// Reads the file. One that is damaged or of another cluster is logged and ignored. Suspends.
+  /// Reads the copy from disk. A file that is damaged or belongs to another cluster is logged and ignored. Suspends.
   void Load();
   /// Serves AccessMethod::kSync. `pd` outlives the server. Does not suspend.
   void RegisterAt(RpcServer& server, PdClient& pd);
-  /// Polls `pd` from now on. Does not suspend. Destroy the task before `pd`.
+  /// Starts a task that polls `pd` for changes. Does not suspend. Destroy the task before `pd`.
   [[nodiscard]] Task Follow(PdClient& pd);
 
-  /// Null until the store has a copy. Valid until the next suspension.
+  /// The current users and roles; null until the store has a copy. The pointer is valid until the next suspension.
   const UserDirectory* users() const { return users_.get(); }
 
  private:
-  /// Ok: the copy is durable, and as new as the placement driver's was. Ends the process if it cannot be written.
+  /// Fetches the policy from PD. On success the copy is durable and at least as new as PD's answer. Ends the process if
+  /// the file cannot be written.
   Status Refresh(PdClient& pd, Deadline deadline);
   Status Persist();
 
@@ -44,7 +46,8 @@ class PolicyKeeper {
   ClusterId cluster_;
   bool enforces_;
   std::unique_ptr<UserDirectory> users_;
-  bool durable_ = false;  ///< Also false after Load: the last run may have failed to sync the file.
+  /// True if `users_` is synced to disk. It is false after Load, because the last run may have failed to sync the file.
+  bool durable_ = false;
   Mutex writing_;
 };
 

@@ -8,9 +8,9 @@ namespace feedpb {
 class ChangesRequest;
 }
 
-/// Which permissions each data request needs on which keys. Transactional requests are taken as TxnService takes them:
-/// without prefixes, and with their keyspace in the context. Each function returns Ok or AccessDenied, or
-/// kInvalidArgument for a raw key of API V2 without its prefix. None suspends.
+/// The CheckKeys overloads check that `rights` permit a data request on all of its keys. Transactional requests have
+/// the form that TxnService takes: keys without prefixes, and the keyspace in the context. Each overload returns Ok,
+/// AccessDenied, or kInvalidArgument for a raw key of API V2 without its prefix. None suspends.
 namespace orrery {
 
 Status CheckKeys(const Rights& rights, const kvrpcpb::RawGetRequest& request);
@@ -25,7 +25,7 @@ Status CheckKeys(const Rights& rights, const kvrpcpb::RawDeleteRangeRequest& req
 Status CheckKeys(const Rights& rights, const kvrpcpb::RawGetKeyTTLRequest& request);
 Status CheckKeys(const Rights& rights, const kvrpcpb::RawCASRequest& request);
 Status CheckKeys(const Rights& rights, const kvrpcpb::RawChecksumRequest& request);
-/// StoreMethod::kRawMutate, which borrows the message of a prewrite.
+/// Checks the keys of StoreMethod::kRawMutate, which reuses the message type of a prewrite.
 Status CheckRawMutations(const Rights& rights, const kvrpcpb::PrewriteRequest& request);
 
 Status CheckKeys(const Rights& rights, const kvrpcpb::GetRequest& request);
@@ -43,18 +43,19 @@ Status CheckKeys(const Rights& rights, const kvrpcpb::MvccGetByKeyRequest& reque
 Status CheckKeys(const Rights& rights, const kvrpcpb::MvccGetByStartTsRequest& request);
 Status CheckKeys(const Rights& rights, const kvrpcpb::GetLockWaitInfoRequest& request);
 Status CheckKeys(const Rights& rights, const coprocessor::Request& request);
-/// Its questions must lie in its scope, which FeedService checks.
+/// Checks only the feed's scope. FeedService checks that the requested ranges lie within that scope.
 Status CheckKeys(const Rights& rights, const feedpb::ChangesRequest& request);
 
-// Whoever meets a lock has to resolve it, and its primary may be any key of the keyspace. These pass with any grant
-// there. TxnService then does not take the caller's word for the outcome (server/store/txn/foreign_locks.cc).
+// Requests that resolve locks. Whoever meets a lock has to resolve it, and its primary may be any key of the keyspace,
+// so any grant there suffices; a pessimistic rollback needs write grants. TxnService therefore verifies the outcome
+// that the caller claims (server/store/txn/foreign_locks.cc).
 Status CheckKeys(const Rights& rights, const kvrpcpb::CleanupRequest& request);
 Status CheckKeys(const Rights& rights, const kvrpcpb::CheckTxnStatusRequest& request);
 Status CheckKeys(const Rights& rights, const kvrpcpb::CheckSecondaryLocksRequest& request);
 Status CheckKeys(const Rights& rights, const kvrpcpb::ResolveLockRequest& request);
 Status CheckKeys(const Rights& rights, const kvrpcpb::PessimisticRollbackRequest& request);
 
-// These name no keys of users.
+// Requests that name no user keys. ReadIndex needs a cluster administrator, and StoreSafeTS is open to every user.
 Status CheckKeys(const Rights& rights, const kvrpcpb::ReadIndexRequest& request);
 Status CheckKeys(const Rights& rights, const kvrpcpb::StoreSafeTSRequest& request);
 

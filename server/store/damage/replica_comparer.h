@@ -14,12 +14,12 @@ class Store;
 class StoreDirectory;
 struct Runtime;
 
-/// Compares each hash of a replica's state with those of the region's voters, and answers ClusterMethod::kStateHash.
-/// A store judges only itself: if a majority of the voters agree on another hash, it records the damage and exits.
-/// Owned by the node. Nothing here suspends.
+/// Compares the hash of a local replica's state with those of the region's voters, and answers
+/// ClusterMethod::kStateHash. A store checks only its own replicas: if a majority of the voters agree on another hash,
+/// it records the damage and exits. Owned by the node. Nothing here suspends.
 class ReplicaComparer {
  public:
-  /// The references outlive it.
+  /// The dependencies, which must outlive the comparer.
   struct Parts {
     Runtime& runtime;
     Store& store;
@@ -30,11 +30,11 @@ class ReplicaComparer {
   explicit ReplicaComparer(const Parts& parts);
 
   void RegisterAt(RpcServer& server);
-  /// As StoreParts::on_hashed.
+  /// Starts a comparison of the hash that `peer` computed at `index`. It implements StoreParts::on_hashed.
   void OnHashed(const Peer& peer, LogIndex index);
-  /// The regions in whose last comparison hashes differed without a majority for any.
+  /// Returns the regions whose last comparison found different hashes, none of which had a majority.
   std::set<RegionId> Undecided() const;
-  /// Those that have confirmed a replica of this store.
+  /// The number of comparisons in which a majority had the hash of this store's replica.
   uint64_t confirmations() const { return confirmations_; }
 
  private:

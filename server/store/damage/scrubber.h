@@ -14,19 +14,19 @@ class Store;
 class StoreDirectory;
 struct Runtime;
 
-/// Looks for damage in the background. One task reads the store's files. Another has the replicas of the regions that
-/// it leads hash themselves, for ReplicaComparer. Each keeps to StoreOptions::scrub_bytes_per_second by pausing after a
-/// file or a region. A third task repairs the small files that GuardedDisk keeps. Owned by the node. Nothing here
-/// suspends.
+/// Looks for silent corruption in the background. One task reads the store's files. Another makes the replicas of the
+/// regions that this store leads hash their state, for ReplicaComparer. Each keeps to
+/// StoreOptions::scrub_bytes_per_second by pausing after a file or a region. A third task repairs the small files that
+/// GuardedDisk keeps. Owned by the node. Nothing here suspends.
 class Scrubber {
  public:
-  /// The first passes begin so long after the start, unless the interval is shorter.
+  /// The delays from the start to the first pass over files and over replicas. A shorter scrub interval overrides them.
   static constexpr Duration kFilesAfter = minutes(1);
   static constexpr Duration kReplicasAfter = hours(1);
-  /// The pause between two repairs of the small files, unless the interval is shorter.
+  /// The pause between two repairs of the small files. A shorter scrub interval overrides it.
   static constexpr Duration kSmallFilesEvery = minutes(1);
 
-  /// The references outlive it.
+  /// The dependencies, which must outlive the scrubber.
   struct Parts {
     Runtime& runtime;
     const StoreOptions& options;
@@ -37,7 +37,7 @@ class Scrubber {
 
   explicit Scrubber(const Parts& parts);
 
-  /// Why a damaged small file could not be repaired at the last attempt; ok if there is none.
+  /// The error of the last attempt to repair the small files; Ok if it left none damaged.
   const Status& unrepaired() const { return unrepaired_; }
   void WriteMetrics(MetricsText& text) const;
 

@@ -34,8 +34,8 @@ class Leaders;
 struct ChangeBudget;
 }  // namespace txn
 
-/// A store's part in change feeds (api/proto/feedpb.proto; the rules are those of raft/models/feed.cc). Consumers pull,
-/// so it keeps nothing for any of them. Owned by the node; what it is given outlives it.
+/// Serves change feeds from one store (api/proto/feedpb.proto), by the rules of the model in raft/models/feed.cc.
+/// Consumers pull, so it keeps no state for any one of them. Owned by the node; its dependencies must outlive it.
 class FeedService {
  public:
   struct Parts {
@@ -44,8 +44,8 @@ class FeedService {
     txn::Leaders& leaders;
     RpcClient& rpc;
     PdClient& pd;
-    std::vector<StoreId> drivers;  ///< Whose processes hold the placement driver.
-    RequestObserver* observer;     ///< May be null.
+    std::vector<StoreId> drivers;  ///< The stores that run PD.
+    RequestObserver* observer;     ///< Observes the requests; may be null.
     const VersionGate& gate;
   };
 
@@ -56,27 +56,28 @@ class FeedService {
 
   void RegisterAt(RpcServer& server);
   void WriteMetrics(MetricsText& text) const;
-  /// Those in work. They wait for other stores' answers about terms, which are requests too.
+  /// The number of feed requests in progress. They may wait for other stores to answer StoreMethod::kConfirmTerms.
   size_t requests() const { return requests_.count(); }
 
  private:
   class Pull;
 
   void Changes(const CallContext& call, const feedpb::ChangesRequest& request, Reply<feedpb::ChangesResponse> reply);
-  /// A recent timestamp from Leaders::TakeTimestamp, which is at least `wanted` if that has been issued. May suspend.
+  /// Returns a recent timestamp from Leaders::TakeTimestamp. It is at least `wanted` if PD has issued that. May
+  /// suspend.
   Result<Timestamp> TakeTimestamp(Timestamp wanted, Deadline deadline);
-  /// Frees the indexes that nobody asks for, until none is left. Suspends.
+  /// Periodically frees the change indexes that no feed uses, and returns when none is left. Suspends.
   void SweepIndexes();
 
   Parts parts_;
   std::shared_ptr<txn::ChangeBudget> index_budget_;
   ReadBudget read_budget_;
   std::unique_ptr<QuietConfirmation> confirmation_;
-  std::unique_ptr<LockPusher> pusher_;  ///< Null until the first question.
-  uint64_t served_ = 0;                 ///< Names fibers.
-  Timestamp taken_;                     ///< The latest one.
+  std::unique_ptr<LockPusher> pusher_;  ///< Null until the first feed request.
+  uint64_t served_ = 0;                 ///< Counts requests, to give their fibers distinct names.
+  Timestamp taken_;                     ///< The latest timestamp that TakeTimestamp fetched.
   Instant taken_at_ = Instant::Min();
-  bool is_quiet_followed_ = false;  ///< A feed has asked for the changed regions since the last sweep.
+  bool is_quiet_followed_ = false;  ///< True if a feed has requested the changed regions since the last sweep.
   uint64_t questions_ = 0;
   uint64_t changes_ = 0;
   uint64_t scans_ = 0;

@@ -13,17 +13,18 @@ class RpcClient;
 class Store;
 struct Runtime;
 
-/// Confirms many leaderships with one request to each store, and wakes no region. If a majority of a region's voters
-/// still has its leader's term and epoch, nobody else has led any of its keys until then: an election, and the first
-/// one of a split's child, needs some of them. In a joint configuration, all voters must have them.
+/// Confirms the leadership of many regions with one request to each store, without waking any region. If a majority of
+/// a region's voters still has the leader's term and epoch, no other leader has served any of its keys so far, because
+/// any election needs one of those voters, including the first election of a split's child. In a joint configuration,
+/// all voters must confirm.
 class QuietConfirmation {
  public:
-  /// The references outlive it.
+  /// The arguments must outlive this object.
   QuietConfirmation(Runtime& runtime, Store& store, RpcClient& rpc) : runtime_(runtime), store_(store), rpc_(rpc) {}
 
-  /// For each region, the stores that confirm that this store's present leadership was the latest at some moment of the
-  /// call, this one included. Empty if they are too few, which says nothing. Suspends briefly. Requires: this store has
-  /// a Leadership of each.
+  /// Returns, for each region, the stores that confirm that this store's leadership was current at some point during
+  /// the call, including this store. An empty list means too few confirmations, which proves nothing. Suspends briefly.
+  /// Requires: this store has a Leadership of each region.
   std::vector<std::vector<StoreId>> Confirm(const std::vector<RegionId>& regions, Deadline deadline);
   /// Serves StoreMethod::kConfirmTerms.
   void Answer(const CallContext& call, const feedpb::ConfirmTermsRequest& request,
@@ -33,7 +34,7 @@ class QuietConfirmation {
   Runtime& runtime_;
   Store& store_;
   RpcClient& rpc_;
-  std::map<StoreId, Instant> skipped_until_;  ///< Stores that did not answer in time.
+  std::map<StoreId, Instant> skipped_until_;  ///< Stores that did not answer in time, and when to try them again.
 };
 
 }  // namespace orrery

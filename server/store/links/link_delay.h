@@ -12,18 +12,19 @@
 
 namespace orrery {
 
-/// The round trip of one link, from one measurement in each heartbeat period: the slowest echo, or else how long one
-/// has been awaited. So a link that is saturated, or fails again and again, measures as slow. Pure.
+/// Estimates the round-trip time of one link from one sample per heartbeat period. The sample is the slowest echo, or
+/// the time spent waiting if none arrived. A link that is saturated or fails repeatedly therefore measures as slow.
+/// Pure.
 class LinkDelay {
  public:
-  /// Beyond this a round trip endangers elections and clients' attempts.
+  /// A longer round trip counts as a stall, because it endangers elections and clients' requests.
   static constexpr Duration kStall = milliseconds(500);
-  /// The link is as slow as its stalls if there are so many in the last kPeriods.
+  /// With this many stalls in the last kPeriods periods, the estimate reflects the stalls instead of the median.
   static constexpr size_t kStalls = 4;
   static constexpr size_t kPeriods = 14;
 
   void OnEcho(Duration took) { slowest_ = std::max(slowest_.value_or(took), took); }
-  /// A period of this length has ended. Before the first echo nothing is awaited.
+  /// Ends a heartbeat period of length `period` and records its sample. Does nothing before the first echo.
   void Tick(Duration period) {
     if (!slowest_ && recent_.empty()) return;
     awaited_ = slowest_ ? Duration::zero() : awaited_ + period;
@@ -33,16 +34,16 @@ class LinkDelay {
     recent_.push_back(sample);
   }
 
-  /// Zero while it is not known.
+  /// Returns the estimated round-trip time; zero while there are too few samples.
   Duration Get() const {
     if (recent_.size() < kStalls) return Duration::zero();
     std::vector<Duration> sorted = recent_;
     std::ranges::sort(sorted, std::greater());
     return sorted[kStalls - 1] > kStall ? sorted[kStalls - 1] : usual_.Get();
   }
-  /// The same without regard to occasional stalls.
+  /// The median round-trip time, which ignores occasional stalls; zero while there are too few samples.
   Duration usual() const { return recent_.size() < kStalls ? Duration::zero() : usual_.Get(); }
-  /// Of the last period; zero if there is none.
+  /// The sample of the last period; zero if there is none.
   Duration latest() const { return recent_.empty() ? Duration::zero() : recent_.back(); }
   bool stalled() const { return latest() > kStall; }
 

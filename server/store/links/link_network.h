@@ -24,18 +24,18 @@ namespace orrery {
 ///   relayed   := 0xF2 from:varint to:varint channel:u8 message
 class LinkNetwork final : public Network, private Receiver {
  public:
-  /// Between two heartbeats, in clusters of up to 25 stores.
+  /// The heartbeat interval in clusters of up to 25 stores. Larger clusters use a longer one.
   static constexpr Duration kPeriod = milliseconds(500);
   using DescribeSelf = std::function<void(clusterpb::LinkHeartbeat&)>;
 
-  /// `below` outlives it.
+  /// `below` provides the underlying network, and must outlive this object.
   explicit LinkNetwork(Runtime& below);
   ~LinkNetwork() override;
 
-  /// `below` with this network.
+  /// Returns a runtime that equals `below`, except that its network is this object.
   Runtime& runtime() { return runtime_; }
-  /// Until this call it only passes messages on. `describe` completes each heartbeat, and must stay callable for as
-  /// long as the event loop runs.
+  /// Starts heartbeats and relaying; until then, messages only pass through. `describe` adds this store's state to each
+  /// heartbeat, and must stay callable for as long as the event loop runs.
   void Start(DescribeSelf describe);
   const LinkTable& table() const { return table_; }
 
@@ -44,11 +44,12 @@ class LinkNetwork final : public Network, private Receiver {
   void Listen(Channel channel, Receiver* receiver) override;
   size_t QueuedBytes(Endpoint to) const override { return below_.QueuedBytes(NextHop(to)); }
   size_t TotalQueuedBytes() const override { return below_.TotalQueuedBytes(); }
-  /// Of a relayed message's sender: that store, if the relay has proved to be a store.
+  /// Returns the identity of `peer`. The sender of a relayed message counts as a store only if the relay has proved to
+  /// be one.
   const PeerIdentity* IdentityOf(Endpoint peer) const override;
 
  private:
-  /// Receives one channel from below.
+  /// Receives the messages of one channel from the underlying network.
   class Port final : public Receiver {
    public:
     Port(LinkNetwork& owner, Channel channel) : owner_(owner), channel_(channel) {}
@@ -59,13 +60,13 @@ class LinkNetwork final : public Network, private Receiver {
     LinkNetwork& owner_;
     Channel channel_;
   };
-  /// While its message is being delivered.
+  /// The original sender of the relayed message that is being delivered.
   struct RelayedSender {
     Endpoint endpoint;
     std::optional<PeerIdentity> identity;
   };
 
-  // Channel::kSnapshot, and the ends of connections.
+  // Receives the messages of Channel::kSnapshot, and the disconnections of all channels.
   void OnMessage(Endpoint from, Bytes message) override;
   void OnDisconnect(Endpoint peer) override { OnEnd(peer, &Receiver::OnDisconnect); }
   void OnConnectFailed(Endpoint peer) override;
@@ -87,9 +88,9 @@ class LinkNetwork final : public Network, private Receiver {
   Port raft_{*this, Channel::kRaft};
   std::array<Receiver*, static_cast<size_t>(Channel::kSnapshot) + 1> receivers_{};
   DescribeSelf describe_;
-  std::set<NodeId> used_;  ///< Stores that were sent more than heartbeats since their last epoch ended.
+  std::set<NodeId> used_;  ///< The stores that were sent more than heartbeats in their current connection epoch.
   std::optional<RelayedSender> relayed_sender_;
-  Instant due_ = Instant::Max();  ///< Of the next heartbeat.
+  Instant due_ = Instant::Max();  ///< When the next heartbeat is due.
   Timer timer_;
 };
 

@@ -18,7 +18,7 @@ class RecentMedian {
     samples_.push_back(std::max<Duration>(sample, microseconds(1)));
   }
   void Clear() { samples_.clear(); }
-  /// Zero until there are more than half of kSamples; positive from then on.
+  /// Returns the median, which is positive, or zero until there are more than kSamples / 2 samples.
   Duration Get() const {
     if (samples_.size() <= kSamples / 2) return Duration::zero();
     std::vector<Duration> sorted = samples_;

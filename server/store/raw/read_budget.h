@@ -10,19 +10,20 @@
 
 namespace orrery {
 
-/// Bounds the bytes that reads in progress hold. A read's size is known only afterwards, so each reserves as much as
-/// recent ones needed. One read at a time may exceed the budget, as far as the memory account lets it; it never waits,
-/// so the others cannot deadlock. Must outlive its tickets.
+/// Limits the memory that reads in progress hold. A read's size is known only afterwards, so each reserves as much as
+/// recent ones needed. One read at a time may exceed the budget, as far as the memory account allows; that read never
+/// waits, so the others cannot deadlock. Must outlive its tickets.
 class ReadBudget {
  public:
   /// At most this many reads run at once, however small the recent ones were.
   static constexpr size_t kReadsMax = 32;
 
-  /// Requires: `bytes_max` >= kReadsMax. `memory` may be null, and outlives it.
+  /// `memory` may be null, and otherwise must outlive this object. Requires: `bytes_max` >= kReadsMax.
   explicit ReadBudget(size_t bytes_max, MemoryAccount* memory = nullptr)
       : memory_(memory), bytes_max_(bytes_max), expected_bytes_(bytes_max / 8), free_(bytes_max) {}
 
-  /// One read, in one fiber. Gives its bytes back when it is destroyed. Errors are kBusy: the deadline has passed.
+  /// The reservation of one read, used by one fiber and released on destruction. Its functions return kBusy if the
+  /// deadline passes while they wait.
   class Ticket {
    public:
     Ticket(ReadBudget& budget, Deadline deadline) : budget_(budget), deadline_(deadline), charge_(budget.memory_) {}
@@ -30,12 +31,13 @@ class ReadBudget {
     Ticket(const Ticket&) = delete;
     Ticket& operator=(const Ticket&) = delete;
 
-    /// Call once, before reading. Suspends while the budget is used up.
+    /// Reserves the expected size. Call it once, before reading. Suspends while the budget is used up.
     Status Begin();
-    /// The read is about to hold `bytes` in all. Suspends if that exceeds the budget while another read does.
-    /// kInvalidArgument, which clients do not retry: the store lacks the memory.
+    /// Raises the reservation to `bytes` in total. Suspends if that exceeds the budget while another read already does.
+    /// Returns kInvalidArgument, which clients do not retry, if the store lacks the memory.
     Status Grow(size_t bytes);
-    /// The read has ended with `bytes`, which it hands on at once. Does not suspend.
+    /// Records the read's final size, from which later reads are estimated. The caller must pass the data on at once.
+    /// Does not suspend.
     void Finish(size_t bytes) { bytes_ = bytes; }
 
    private:
@@ -52,7 +54,7 @@ class ReadBudget {
  private:
   MemoryAccount* memory_;
   size_t bytes_max_;
-  size_t expected_bytes_;  ///< The largest recent read; it fades by an eighth with each smaller one.
+  size_t expected_bytes_;  ///< The size of the largest recent read. It decays by an eighth with each smaller one.
   Semaphore free_;
   Mutex turn_;  ///< Held by the read that is next to begin.
   Mutex excess_;
