@@ -7,10 +7,10 @@
 
 #include "api/traffic_api.h"
 
-/// The traffic reports of several stores as one, for `ctl hot` and the cluster page.
+/// Combines the traffic reports of several stores, for `ctl hot` and the cluster page.
 namespace orrery {
 
-/// A key as clients know it.
+/// A key in the form that clients use, as opposed to its row key.
 struct DataKey {
   std::string kind;  ///< "raw", "txn" or "redis"; "unknown" if `key` is a row key that cannot be parsed.
   Bytes key;
@@ -24,13 +24,14 @@ struct DataKey {
   auto operator<=>(const DataKey&) const = default;
 };
 
-/// Requests a second.
+/// Read and write requests per second.
 struct RequestRate {
   double reads = 0;
   double writes = 0;
   double sum() const { return reads + writes; }
 };
 
+/// The request rates of keys and regions and the limits on keys, combined from the stores' traffic reports.
 struct ClusterHeat {
   std::map<DataKey, RequestRate> keys;  ///< All rows of a Redis key count with that key.
   std::map<RegionId, RequestRate> regions;
@@ -40,7 +41,7 @@ struct ClusterHeat {
   void Add(const TrafficReport& report);
 };
 
-/// The `most` highest rates, the highest first.
+/// Returns the `most` entries with the highest rates, in descending order.
 template <class Key>
 std::vector<std::pair<Key, RequestRate>> Hottest(const std::map<Key, RequestRate>& rates, size_t most) {
   std::vector<std::pair<Key, RequestRate>> hottest(rates.begin(), rates.end());

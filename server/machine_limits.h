@@ -8,7 +8,7 @@
 
 namespace orrery {
 
-/// What a store process finds on its machine. Sizes are in bytes; 0: not known.
+/// The resources of the machine on which a store runs. Sizes are in bytes, and 0 means unknown.
 struct Machine {
   uint64_t memory = 0;
   uint64_t cgroup_memory = 0;  ///< The limit of its control group.

@@ -18,7 +18,7 @@ struct Runtime;
 /// stores, such as single regions without a majority, does not count. Wakes no data region. Owned by the node.
 class Readiness {
  public:
-  /// All of them outlive it.
+  /// The dependencies, which must outlive this object.
   struct Parts {
     Runtime& runtime;
     const Store& store;

@@ -13,9 +13,9 @@ namespace orrery {
 class Store;
 struct Runtime;
 
-/// Does one cleanup task on one store, in a fiber of its own. Every replica reads its keys that are due, in portions,
-/// and the leader removes what it finds. So a new leader knows all that the old one did, and goes on at once with what
-/// it had left to it. A TimerRunner sees to the task's timers.
+/// Runs one cleanup task on one store, in a fiber of its own. Every replica reads its due keys in batches, and the
+/// leader removes the dead rows among them. A new leader therefore knows all that the old one did, and resumes the work
+/// at once. A TimerRunner handles the task's timers.
 class Cleaner {
  public:
   /// Starts. The arguments outlive it. Does not suspend.
@@ -27,7 +27,7 @@ class Cleaner {
   uint64_t read_rows() const { return read_rows_ + (timers_ ? timers_->read_rows() : 0); }
 
  private:
-  /// Over the keys of one region that are ready.
+  /// The progress of one pass over the due keys of a region.
   struct Pass {
     Instant began;
     Bytes from = {};

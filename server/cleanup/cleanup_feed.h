@@ -8,13 +8,13 @@
 
 namespace orrery {
 
-/// Shows cleanup tasks and version counts the rows that enter a store's engine, on leaders and followers alike, and
-/// carries the outlines of their notes across restarts:
+/// Passes the rows that enter a store's engine to the cleanup tasks and the version counts, on leaders and followers
+/// alike. It also keeps a summary of the tasks' key ranges across restarts:
 ///
 ///   summary := { name:length-prefixed due:outline remembered:outline }
 ///   outline := count:varint { begin:length-prefixed end:length-prefixed }
 ///
-/// A task that a summary does not name has to read all of its rows once. Nothing suspends.
+/// A task that the summary does not name has to read all of its rows once. Nothing suspends.
 class CleanupFeed final : private RowObserver {
  public:
   /// The arguments outlive it. Requires: nobody writes rows of regions after its destruction.

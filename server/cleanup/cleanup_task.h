@@ -11,14 +11,14 @@
 
 namespace orrery {
 
-/// Single failures are normal while leaders change.
+/// Cleanup logs one warning per this many failures, because single failures are normal while leaders change.
 inline constexpr uint32_t kCleanupFailuresPerWarning = 12;
 /// Between looks at a replica that applies an entry in portions.
 inline constexpr Duration kCleanupPortionsPause = milliseconds(1);
 
-/// What one portion of cleanup has read in one state of a region.
+/// One batch of cleanup work: what a task has read and found in one snapshot of a region.
 struct CleanupPortion {
-  /// Keys that need work at some time. The first of them is a row.
+  /// A span of keys that needs cleanup at `due_ms`. Its first key is that of an existing row.
   struct Finding {
     KeySpan span;
     uint64_t due_ms = 0;
@@ -39,8 +39,8 @@ struct CleanupPortion {
   size_t weight = 0;  ///< Large rows count several times.
 };
 
-/// One kind of rows that become useless with time, as the Cleaner needs to know it. Keys are row keys, and times are
-/// milliseconds since 1970. Functions suspend only where that is stated.
+/// The interface through which a Cleaner finds and removes one kind of rows that become useless with time. Keys are row
+/// keys, and times are milliseconds since 1970. Functions suspend only where that is stated.
 class CleanupTask {
  public:
   /// `name` is a literal, which is stored and labels metrics. `scope` holds all of its rows.

@@ -13,9 +13,9 @@ namespace orrery {
 class KnownTime;
 struct Runtime;
 
-/// Expired Redis keys, and members without a collection. They are found in the replica's newest versions, whatever is
-/// locked, and removed by a transaction that judges them again. A record that expires has a timer. The members of a
-/// collection are noted once its record has gone.
+/// The cleanup task for expired Redis keys, and for members whose collection is gone. It finds them in the replica's
+/// newest versions, regardless of locks, and removes them in a transaction that checks them again. A record that
+/// expires has a timer. The members of a collection become due once its record is gone.
 class DeadRedisRows final : public CleanupTask {
  public:
   /// The references outlive it.

@@ -8,7 +8,7 @@ class KnownTime;
 class RawStore;
 struct Runtime;
 
-/// Raw rows whose TTL has ended. They go as plain deletes, which readers do not notice.
+/// The cleanup task for raw rows whose TTL has ended. It removes them with plain deletes, which readers do not notice.
 class ExpiredRawRows final : public CleanupTask {
  public:
   /// The arguments outlive it.

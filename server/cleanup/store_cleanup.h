@@ -16,7 +16,8 @@ class PdClient;
 class RpcClient;
 class StoreData;
 
-/// All cleanup tasks of a store (docs/operate/garbage-collection.md, "Finding what to remove"). Nothing suspends.
+/// Owns and runs all cleanup tasks of a store (docs/operate/garbage-collection.md, "Finding what to remove"). Nothing
+/// suspends.
 class StoreCleanup {
  public:
   /// The arguments outlive it. `pd` is null in a cluster without a placement driver, where only raw rows expire.

@@ -12,9 +12,9 @@ namespace orrery {
 class Store;
 struct Runtime;
 
-/// Visits the keys of a cleanup task whose timers are due. It has fibers of its own, so it never waits for a Cleaner's
-/// pass, and a slow region does not keep the others. Every replica reads such a key, the leader removes it, and each
-/// sets its timer again for as long as the key is there.
+/// Visits the keys of a cleanup task whose timers are due. It has its own fibers, so it never waits for a Cleaner's
+/// pass, and a slow region does not delay the others. Every replica reads such a key and the leader removes it. Each
+/// replica sets the timer again for as long as the key exists.
 class TimerRunner {
  public:
   static constexpr Duration kTick = milliseconds(250);

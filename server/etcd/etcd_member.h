@@ -14,11 +14,11 @@ class RpcClient;
 class Store;
 struct Runtime;
 
-/// This process as a member of what etcd's clients take for an etcd cluster: its replica, and its way to the leader.
-/// Owned by the node. Only what says so suspends.
+/// Presents this process as a member of an etcd cluster. It gives access to the local replica of PD, and forwards calls
+/// to PD's leader. Owned by the node. Functions suspend only where that is stated.
 class EtcdMember {
  public:
-  /// The references outlive it.
+  /// The dependencies. The references must outlive the member.
   struct Parts {
     Runtime& runtime;
     ClusterId cluster;

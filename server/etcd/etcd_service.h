@@ -13,8 +13,8 @@ namespace orrery {
 
 class AccessControl;
 
-/// etcd's KV, Lease, Watch and Maintenance services and its HTTP pages (docs/use/etcd.md), which every member of the
-/// placement driver serves at each of its addresses. Owned by the node. Of the public functions, only Page suspends.
+/// Serves etcd's KV, Lease, Watch and Maintenance services and its HTTP pages (docs/use/etcd.md). Every member of PD
+/// serves them at each of its addresses. Owned by the node. Of the public functions, only Page suspends.
 class EtcdService {
  public:
   /// `access` is null where access control is off; else it outlives the service.

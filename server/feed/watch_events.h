@@ -5,8 +5,9 @@
 
 namespace orrery {
 
-/// Says a feed's event in the keys of its scope. Takes the value out of `event`. False: users are not told of it, as of
-/// the rows behind a Redis key's record, which changes with them. May yield. Requires: the scope has a keyspace.
+/// Converts a feed's event to the watch protocol, with keys relative to `scope`, and moves the value out of `event`.
+/// Returns false for an event that users do not see, such as a change to the rows behind a Redis key's record, which
+/// changes along with them. May yield. Requires: the scope has a keyspace.
 bool ToWatchEvent(const FeedScope& scope, FeedEvent& event, watchpb::Event& out);
 
 }  // namespace orrery

@@ -15,8 +15,8 @@ class RegionCaller;
 class RpcClient;
 struct Runtime;
 
-/// Serves watchpb.Feed: runs a ChangeFeed for each call, which fetches only while its client reads. Owned by the node;
-/// what it is given outlives it.
+/// Serves watchpb.Feed. It runs a ChangeFeed for each call, which fetches changes only while its client reads. Owned by
+/// the node; its dependencies must outlive it.
 class WatchService {
  public:
   struct Parts {

@@ -8,9 +8,9 @@
 
 namespace orrery {
 
-/// Finds out for /caught-up whether this process has caught up since it started. Once it has, that stands until the
-/// process ends: otherwise one failure in the cluster would take every store out of a load balancer. It surveys the
-/// cluster only while somebody asks, and at a bounded rate, because anybody may. Owned by the node.
+/// Determines for /caught-up whether this process has caught up since it started. Once it has, the answer stays yes
+/// until the process ends; otherwise one failure in the cluster would take every store out of a load balancer. It
+/// surveys the cluster only on demand, and at a bounded rate, because anybody may request the page. Owned by the node.
 class CatchUpWatch {
  public:
   /// Requires: `parts.store` is set. Does not suspend.

@@ -24,8 +24,9 @@ enum class Dispensable : uint8_t {
   kYes,
 };
 
-/// A leader that moves during a survey can be counted twice, and hide a region without one: so two surveys must agree.
-/// It pauses after a survey, unless that ends with the answer yes. Suspends.
+/// Returns true if `rule` holds in two surveys of the cluster. One is not enough, because a leader that moves during a
+/// survey can be counted twice and hide a leaderless region. It pauses after each survey, unless it returns true.
+/// Suspends.
 bool HoldsTwice(const ClusterSurvey::Parts& parts, FunctionRef<bool(const ClusterFindings&)> rule);
 
 /// For StoreDirectoryOptions::may_quarantine: whether the cluster does without this store's replicas. The store must
@@ -37,11 +38,12 @@ Dispensable AskIfDispensable(Runtime& runtime, const StoreConfig& config, RpcTra
 /// Ends the reason with which DamageRepair stops a store.
 inline constexpr std::string_view kRestartsToRebuild = "; the next start rebuilds the store";
 
-/// Has a store that serves with damaged data restarted once it is dispensable, and removes the quarantines of earlier
-/// incarnations once their regions are rebuilt or need the space. Owned by the node. Nothing here suspends.
+/// Restarts a store that is serving with damaged data, once the cluster can do without it. It also removes the
+/// quarantined data of earlier incarnations once their regions are rebuilt or need the space. Owned by the node.
+/// Nothing here suspends.
 class DamageRepair {
  public:
-  /// The references outlive it.
+  /// The dependencies, which must outlive this object.
   struct Parts {
     Runtime& runtime;
     const StoreConfig& config;

@@ -7,7 +7,7 @@
 
 #include "server/page/cluster_survey.h"
 
-/// What is wrong with a cluster, for `ctl health`, the metrics and the cluster page alike. All functions are pure.
+/// Diagnoses a cluster's problems for `ctl health`, the metrics and the cluster page. All functions are pure.
 namespace orrery {
 
 enum class Severity : uint8_t {
@@ -17,6 +17,7 @@ enum class Severity : uint8_t {
 };
 std::string_view SeverityName(Severity severity);
 
+/// One problem of a cluster, with its remedy, in words for an operator.
 struct Problem {
   Severity severity = Severity::kWarning;
   std::string_view kind;  ///< A constant name, such as "broken_link".
@@ -27,7 +28,7 @@ struct Problem {
 /// The worst first. Empty for a healthy cluster.
 std::vector<Problem> Diagnose(const ClusterFindings& findings);
 
-/// Why a store leaves, which decides whom it may count on meanwhile.
+/// Why a store leaves. The reason decides which other stores count towards a majority meanwhile.
 enum class Departure : uint8_t {
   kStop,     ///< An operator stops it. A damaged store that may give up its data at any moment does not count.
   kRebuild,  ///< It gives up its data. A store in maintenance, which may stop at any moment, does not count.

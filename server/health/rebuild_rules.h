@@ -3,7 +3,8 @@
 #include "server/health/diagnosis.h"
 #include "server/page/cluster_survey.h"
 
-/// When a damaged store may give up its data (docs/operate/recovery.md, "Damaged stores"). All functions are pure.
+/// The rules for when a damaged store may discard its data (docs/operate/recovery.md, "Damaged stores"). All functions
+/// are pure.
 namespace orrery {
 
 /// Whether every region of `store` and the placement driver have a leader and a majority that is caught up without

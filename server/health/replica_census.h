@@ -23,7 +23,7 @@ struct RegionGroup {
   std::string Name() const;
 };
 
-/// The state of all regions, from what their stores have said of them.
+/// The replication state of all regions, as their stores have reported it.
 struct ReplicaCensus {
   /// A region is in one group. Those that no answering store has are in none.
   std::vector<RegionGroup> groups;

@@ -6,8 +6,8 @@
 
 namespace orrery {
 
-/// What clients have begun and not finished, as far as it stops backups or garbage collection: keys that a restore or
-/// an import has closed, holds, and old locks. No problem quotes a key. Pure.
+/// Reports unfinished client work that blocks backups or garbage collection: keys that a restore or an import has
+/// closed, holds, and old locks. No problem quotes a key. Pure.
 std::vector<Problem> DiagnoseUnfinishedWork(const ClusterFindings& findings);
 
 }  // namespace orrery

@@ -15,7 +15,7 @@ struct Runtime;
 /// How stores without a cluster file find or found their cluster (docs/internals/decisions/0026-joining.md).
 namespace orrery::joining {
 
-/// Who listens at an address.
+/// The identity of the process that listens at an address.
 struct Greeting {
   ClusterId cluster;  ///< Invalid: the process is blank, that is, its data directory is empty.
   NodeId node;
@@ -25,13 +25,13 @@ struct Greeting {
   StoreId store() const { return StoreId(node.value()); }
 };
 
-/// A client of one cluster. Its runtime has the address book in which the callee must stand.
+/// A client connection to one cluster. The process to be called must be in the address book of `runtime`.
 struct ClusterLine {
   Runtime& runtime;
   RpcClient& rpc;
 };
 
-/// Reaches processes whose cluster and id are not known yet. Runtime has no such thing, because only real networks
+/// Connects to processes whose cluster and id are not known yet. It is not part of Runtime, because only real networks
 /// exchange a greeting.
 class Dialer {
  public:

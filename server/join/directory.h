@@ -12,10 +12,11 @@ namespace orrery {
 class Disk;
 }
 
-/// What joining reads from a data directory, and writes to it. All functions block, and return the errors of Disk.
+/// The reads and writes of a data directory that joining a cluster needs. All functions block, and return the errors of
+/// Disk.
 namespace orrery::joining {
 
-/// A store's place in a cluster: what a cluster file would have said.
+/// A store's cluster membership: the ids and addresses that a cluster file would otherwise give.
 struct Place {
   ClusterId cluster;
   StoreId store;

@@ -13,7 +13,7 @@ class RpcTransport;
 
 namespace orrery::joining {
 
-/// The command line of a store that has no cluster file.
+/// The command-line options of a store that has no cluster file.
 struct JoinOptions {
   std::vector<std::string> join;    ///< Distinct, and each "host:port". This process may be among them.
   std::string address;              ///< The one that it advertises.

@@ -22,6 +22,7 @@ Status BeginFounding(const ClusterLine& line, ClusterId cluster, const std::vect
 /// not.
 bool IsFoundingUnfinished(const ClusterLine& line, const std::vector<StoreId>& stores, Deadline deadline);
 
+/// Tells FinishFounding which cluster to finish, and whether to raise its version.
 struct Completion {
   ClusterId cluster;
   std::vector<StoreId> stores;  ///< Those that may have recorded the founding.
@@ -33,6 +34,7 @@ struct Completion {
 Status FinishFounding(const ClusterLine& line, AdminClient& admin, PdClient* pd, const Completion& completion,
                       Deadline deadline);
 
+/// The result of FoundCluster.
 struct FoundedCluster {
   ClusterId cluster;
   bool existed = false;       ///< It had been founded, to the end, before this call.

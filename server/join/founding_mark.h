@@ -13,7 +13,7 @@ struct Runtime;
 struct StoreConfig;
 }  // namespace orrery
 
-/// A founder's record that `ctl init` has begun and not finished, so that a repetition completes it.
+/// The file in which a founding store records that `ctl init` is unfinished, so that running it again completes it.
 namespace orrery::joining {
 
 inline constexpr char kFoundingFile[] = "FOUNDING";

@@ -9,8 +9,8 @@
 
 namespace orrery::joining {
 
-/// Asks a placement driver which id a process may take. All functions but the accessors suspend. Unless they say
-/// otherwise, their errors are worth another try, and are sentences for the operator.
+/// Queries PD to choose the store id that a joining process may take. All functions but the accessors suspend. Unless
+/// stated otherwise, their errors can be retried, and their messages are sentences for the operator.
 class IdChoice {
  public:
   /// `stores` is not empty, and names stores of `cluster` through which the placement driver may be found. `address`

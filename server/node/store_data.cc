@@ -90,7 +90,7 @@ StoreParts StoreData::MakeStoreParts() {
                 if (listener_ != nullptr) listener_->OnReplicaRemoved(region);
               },
           .has_room = [this](const Peer& peer, ReplicaInput input) { return listener().HasRoom(peer, input); },
-          // One that was just rolled back drops the parts, and gets whole chunks in the next attempt.
+          // A store that was just downgraded ignores partial snapshot chunks. The next attempt sends it whole chunks.
           .takes_snapshot_parts = [this](StoreId store) { return !links().table().RunsEarlierRelease(store); },
           .on_hashed = [this](const Peer& peer, LogIndex index) { listener().OnHashed(peer, index); },
           .outlasts_damage = config().RebuildsIfDamaged()};

@@ -28,7 +28,7 @@ class StoreDirectory;
 /// has on disk. It answers no request. Owned by the node; outlives StoreServices.
 class StoreData {
  public:
-  /// The references outlive it.
+  /// The dependencies. The references must outlive this object.
   struct Parts {
     Runtime& runtime;
     const StoreConfig& config;
@@ -39,7 +39,7 @@ class StoreData {
     std::optional<DriverHint> driver_hint;  ///< nullopt: the cluster has no placement driver.
   };
 
-  /// What running Raft groups ask of the layer above.
+  /// The callbacks from running Raft groups to the layer above, StoreServices.
   class Listener {
    public:
     /// As MajorityClock::Read. Suspends.
@@ -91,7 +91,7 @@ class StoreData {
   AccessControl* access() { return access_ ? &*access_ : nullptr; }
 
  private:
-  /// Passes each change of leadership to whoever decides for that region.
+  /// Passes each change of leadership to the listeners for that kind of region: data or PD.
   class Leaderships final : public LeadershipListener {
    public:
     /// `pd` may be null.

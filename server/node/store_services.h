@@ -66,7 +66,7 @@ class StoreServices final : private StoreData::Listener {
   bool serves_feeds() const;
 
  private:
-  /// Proof that Raft and placement run.
+  /// A token whose existence proves that Raft and placement have started.
   struct RegionsStarted {};
 
   std::optional<ClockReading> ReadClocks(const std::set<StoreId>& voters, bool waits_for_all) override;

@@ -17,11 +17,11 @@ class RpcClient;
 class Store;
 struct Runtime;
 
-/// One store, as the placement driver last described it and as it has answered itself.
+/// The state of one store, as PD last described it and as the store itself has answered.
 struct StoreFindings {
   StoreOverview overview;  ///< Its state is empty if no placement driver has described it.
   Status reached = {};
-  std::optional<clusterpb::ProcessInfo> process = {};  ///< Release 00001bd gives none.
+  std::optional<clusterpb::ProcessInfo> process = {};  ///< A store of release 0.1.0 sends none.
 
   /// Null unless it has described its links and replicas, which 0.2.0 and earlier do not.
   const clusterpb::Activity* activity() const {
@@ -29,13 +29,13 @@ struct StoreFindings {
   }
 };
 
-/// A store that a cluster file lists for data alone, so that only its registration makes it known to the cluster.
+/// A store that a cluster file lists only for data. The cluster does not know it until it registers.
 struct ListedStore {
   StoreId id;
   bool is_further_shard = false;
 };
 
-/// What one process has found out about a cluster.
+/// The result of a ClusterSurvey: the state of a cluster as one process sees it.
 struct ClusterFindings {
   ClusterId cluster;  ///< This and the next are invalid in a client.
   StoreId self;
@@ -63,13 +63,13 @@ struct ClusterFindings {
   RegionId RegionOf(ByteView row_key) const;
 };
 
-/// Asks the placement driver and all stores what `ctl` would. Without a placement driver, the one region is described
-/// by this store's replica. Holds no task: it costs nothing between calls.
+/// Collects the state of a cluster from PD and all stores, with the requests that `ctl` uses. Without PD, this store's
+/// replica describes the one region. It has no background task, so it costs nothing between calls.
 class ClusterSurvey {
  public:
   static constexpr Duration kPatience = seconds(2);
 
-  /// All outlive it.
+  /// The dependencies, which must outlive the survey.
   struct Parts {
     Runtime& runtime;
     const Store* store;  ///< Null in a client.

@@ -21,7 +21,7 @@ class ProcessHistory {
   static constexpr Duration kInterval = seconds(10);
   static constexpr size_t kSamples = 360;
 
-  /// All of them outlive it.
+  /// The dependencies, which must outlive this object.
   struct Parts {
     Runtime& runtime;
     RpcServer& server;  ///< Of its methods, those for data count.
@@ -33,7 +33,7 @@ class ProcessHistory {
   explicit ProcessHistory(Parts parts);
 
  private:
-  /// Since the process began.
+  /// Cumulative counts since the process started.
   struct Totals {
     Instant at;
     std::vector<uint64_t> latencies;  ///< As Histogram::counts.

@@ -12,10 +12,11 @@ class Store;
 class Traffic;
 class TxnService;
 
-/// The regions that a store leads, for its Redis service. raft/models/local.cc has the rules. Owned by the node.
+/// Gives a store's Redis service direct access to the regions that the store leads, by the rules of the model in
+/// raft/models/local.cc. Owned by the node.
 class StoreLeaders final : public RedisLocalLeaders {
  public:
-  /// All of them outlive it.
+  /// The dependencies, which must outlive this object.
   struct Parts {
     Runtime& runtime;
     Store& store;

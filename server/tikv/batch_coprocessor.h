@@ -12,8 +12,8 @@ class RpcClient;
 struct Runtime;
 
 /// Serves tikvpb.Tikv/BatchCoprocessor: one request over the ranges of many regions. Clients do not repeat any part of
-/// it, so the store reads each range wherever it is led now, and resolves the locks in its way. Owned by the node; what
-/// it is given outlives it.
+/// it, so the store reads each range wherever it is led now, and resolves the locks in its way. Owned by the node; its
+/// dependencies must outlive it.
 class BatchCoprocessor {
  public:
   struct Parts {

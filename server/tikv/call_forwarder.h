@@ -20,7 +20,7 @@ struct Runtime;
 /// it. The named host only selects among this cluster's stores: it is never dialled. Owned by the node.
 class CallForwarder {
  public:
-  /// The references outlive it.
+  /// The dependencies, which must outlive the forwarder.
   struct Parts {
     Runtime& runtime;
     const StoreConfig& config;

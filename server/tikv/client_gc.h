@@ -11,13 +11,14 @@ namespace orrery {
 class PdClient;
 struct Runtime;
 
-/// A client that sets the safe point manages it from then on: kGcWorker's service safe point keeps the cluster from
-/// moving it further. `raise` and `order` reach the placement driver; their errors are the result. Suspends as they do.
+/// Advances the safe point to `target` for a client, which manages it from then on: kGcWorker's service safe point
+/// keeps the cluster from moving it further. `raise` and `order` reach the placement driver; their errors are the
+/// result. Suspends as they do.
 Result<GcOverview> AdvanceForClient(Timestamp target, FunctionRef<Result<GcOverview>(Timestamp)> raise,
                                     FunctionRef<Result<GcOverview>(const ServiceOrder&)> order);
 
-/// Serves KvGC, with which older clients ask each region to collect. All regions share one safe point and collect by
-/// themselves, so it advances that. Owned by the node.
+/// Serves KvGC, with which older clients request garbage collection from each region. All regions share one safe point
+/// and collect by themselves, so this only advances that safe point. Owned by the node.
 class ClientGc {
  public:
   /// `pd` is null if there is no placement driver. Both outlive it.

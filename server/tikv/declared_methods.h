@@ -9,8 +9,8 @@
 
 namespace orrery {
 
-/// What api/proto says of the method at `path`, "/package.Service/Method". Asserts that it is declared there: tools,
-/// access control and the tests that walk all methods learn of methods in this way. Call it on the main stack.
+/// Returns the descriptor of the method at `path`, "/package.Service/Method". Asserts that it is declared in api/proto:
+/// tools, access control and the tests that walk all methods learn of methods in this way. Call it on the main stack.
 inline const google::protobuf::MethodDescriptor& DeclarationOf(const std::string& path) {
   std::string name = path.substr(1);
   std::ranges::replace(name, '/', '.');

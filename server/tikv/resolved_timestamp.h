@@ -16,9 +16,9 @@ class PdClient;
 class RpcClient;
 struct Runtime;
 
-/// The cluster's minimum resolved timestamp: every transaction that ever commits at or before it has already written
-/// all of its keys. It is measured by asking every region for its locks, which wakes idle regions, so only on demand.
-/// Owned by the node; what it is given outlives it.
+/// Measures the cluster's minimum resolved timestamp: every transaction that ever commits at or before it has already
+/// written all of its keys. It is measured by asking every region for its locks, which wakes idle regions, so only on
+/// demand. Owned by the node; its dependencies must outlive it.
 class ResolvedTimestamp {
  public:
   ResolvedTimestamp(Runtime& runtime, StoreId store, RpcClient& rpc, PdClient& pd)

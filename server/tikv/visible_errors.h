@@ -28,7 +28,7 @@ void MakeErrorVisible(kvrpcpb::CheckSecondaryLocksResponse& response);
 void MakeErrorVisible(kvrpcpb::UnsafeDestroyRangeResponse& response);
 void MakeErrorVisible(kvrpcpb::GetLockWaitInfoResponse& response);
 
-/// A response type that needs this treatment.
+/// A response type for which MakeErrorVisible has an overload.
 template <class Response>
 concept HasOverlookedError = requires(Response response) {
   MakeErrorVisible(response);

@@ -8,7 +8,7 @@
 
 namespace orrery::inspect {
 
-/// Of all files in the directory.
+/// The total size of the directory's files before and after a compaction, in bytes.
 struct CompactedBytes {
   uint64_t before = 0;
   uint64_t after = 0;

@@ -8,6 +8,7 @@
 
 namespace orrery::inspect {
 
+/// What one store knows about a keyspace: its name, and which kinds of rows it holds.
 struct KeyspaceUse {
   std::string name;  ///< Empty if the store does not know it: only the placement driver keeps names.
   bool has_raw_rows = false;

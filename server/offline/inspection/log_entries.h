@@ -10,7 +10,7 @@
 
 namespace orrery::inspect {
 
-/// An entry of a Raft log, as stored and decoded. Views die when the visit returns.
+/// An entry of a Raft log, both as stored and decoded. Its views are valid only during the visit.
 struct LogEntry {
   LogIndex index;
   Term term;

@@ -10,9 +10,11 @@
 #include "storage/offline/offline_engine.h"
 #include "txn/mvcc/version_key.h"
 
-/// Users' keys and values. Reads hold one pair at a time. Errors are kCorruption, kVersionMismatch and kIoError.
+/// Reads users' keys and values from a stopped store or embedded database, one pair at a time. Errors are kCorruption,
+/// kVersionMismatch and kIoError.
 namespace orrery::inspect {
 
+/// Selects the pairs that a scan returns.
 struct PairQuery {
   KeyMode mode = KeyMode::kRaw;
   Keyspace keyspace;
@@ -27,7 +29,7 @@ struct PairQuery {
   KeyRange rows() const;
 };
 
-/// Views die when the visit returns.
+/// One pair that a scan has found. Its views are valid only during the visit.
 struct StoredPair {
   ByteView key;
   ByteView value;
@@ -41,7 +43,7 @@ inline uint64_t ExpiryMs(const RawValue& value) {
   return std::min(value.expires_s, UINT64_MAX / 1000) * 1000;
 }
 
-/// Why a running cluster might give another answer.
+/// The reasons why a running cluster might answer a query differently than this stopped store.
 struct Caveats {
   bool has_gaps = false;            ///< Some of the range is in no replica that serves rows.
   std::vector<RegionId> unapplied;  ///< Regions whose logs go on behind the applied entry.

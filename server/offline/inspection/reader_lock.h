@@ -8,7 +8,7 @@
 namespace orrery::inspect {
 
 /// Keeps writers out of a data directory until it is destroyed, without creating or changing a file. Readers share it.
-/// It holds "process.lock", which refuses a starting store, and RocksDB's "engine/LOCK", which still stops one if the
+/// It holds "process.lock", which keeps a store from starting, and RocksDB's "engine/LOCK", which still does so if the
 /// first file is missing, as in some copies, or unreadable. Nothing here waits.
 class ReaderLock {
  public:

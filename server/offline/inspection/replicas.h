@@ -21,13 +21,14 @@ enum class ReplicaState : uint8_t {
   kDamaged,     ///< Its records cannot be read.
 };
 
+/// One member of a replica's Raft configuration.
 struct ReplicaMember {
   PeerId peer;
   raft::MemberRole role = raft::MemberRole::kVoter;
   PeerAddress address;
 };
 
-/// What a store keeps about its replica of one region. A value.
+/// The stored metadata of a store's replica of one region. It is a value type.
 struct Replica {
   RegionId id;
   ReplicaState state = ReplicaState::kNormal;
@@ -51,7 +52,7 @@ struct Replica {
   Region region() const { return {.id = id, .epoch = record.epoch, .begin = record.begin, .end = record.end}; }
 };
 
-/// Everything that a store keeps about regions.
+/// All metadata that a store keeps about regions.
 struct StoreReplicas {
   std::vector<Replica> replicas;  ///< The placement driver's first, then in order of key.
   std::map<RegionId, Tombstone> tombstones;
@@ -66,7 +67,7 @@ struct StoreReplicas {
 /// A replica whose records cannot be read is listed as kDamaged. Other errors are the engine's, and kCorruption.
 Result<StoreReplicas> ReadReplicas(EngineReader& engine);
 
-/// What a region with data keeps beside its rows.
+/// The clock and the garbage collection points that a data region stores beside its rows.
 struct RegionTimes {
   uint64_t clock_ms = 0;  ///< Since 1970. Raw values expire by it.
   GarbagePoints garbage;

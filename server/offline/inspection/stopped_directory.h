@@ -12,12 +12,12 @@
 #include "storage/offline/offline_engine.h"
 #include "storage/store_ident.h"
 
-/// cli/inspect has two halves. Files named print_* and command.cc parse and print; all others read and return values.
-/// Everything blocks and nothing suspends: call it outside of fibers.
+/// The functions of this folder read a stopped data directory and return values; cli/inspect parses the arguments and
+/// prints. Everything blocks and nothing suspends, so call it outside of fibers.
 namespace orrery::inspect {
 
-/// The data directory of a store or an embedded database that no process writes to while this object lives. Nothing
-/// that it hands out can change a file.
+/// Read-only access to the data directory of a store or an embedded database. No process can write to the directory
+/// while this object lives, and nothing that it hands out can change a file.
 class StoppedDirectory {
  public:
   /// Errors leave out `path`. kInvalidArgument: missing, empty, or no data directory. kAlreadyExists: in use.

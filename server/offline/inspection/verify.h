@@ -8,12 +8,13 @@
 
 namespace orrery::inspect {
 
+/// One problem or warning that a verification has found.
 struct Finding {
   std::string file;  ///< Within the data directory; empty if the finding is about records, or the message names it.
   std::string message;
 };
 
-/// What a verification has found, and how much it has looked at.
+/// The problems that a verification has found, and the counts of what it has checked.
 struct Verdict {
   static constexpr size_t kFindingsMax = 100;
 

@@ -5,8 +5,8 @@
 #include "server/offline/inspection/pairs.h"
 #include "txn/mvcc/records.h"
 
-/// Locks and versions of transactional keys, one at a time. Each record of a put comes with its value, however long.
-/// A visit returns false to end the walk. Errors are kCorruption, kVersionMismatch and kIoError.
+/// Visits the locks and versions of transactional keys, one at a time. Each record of a put comes with its value,
+/// however long. A visit returns false to end the walk. Errors are kCorruption, kVersionMismatch and kIoError.
 namespace orrery::inspect {
 
 /// The locks in `rows` of all replicas that serve rows, in order of key.

@@ -4,7 +4,7 @@
 
 namespace orrery::migrate {
 
-/// Of user keys and values in order, independent of the format.
+/// A digest of user keys and values in key order, which does not depend on the storage format.
 struct PairDigest {
   uint64_t pairs = 0;
   uint64_t bytes = 0;
@@ -14,7 +14,8 @@ struct PairDigest {
   friend bool operator==(const PairDigest&, const PairDigest&) = default;
 };
 
-/// The state at which all replicas of the migrated cluster begin. Without members: the cluster was never initialised.
+/// The state at which all replicas of the migrated cluster begin. It has no members if the cluster was never
+/// initialised.
 struct Baseline {
   LastEntry last;
   raft::ConfState membership;

@@ -5,9 +5,10 @@
 
 #include "server/offline/migration/format0.h"
 
-/// Which replica has every acknowledged write: the one that would win a Raft election. Pure.
+/// Chooses the replica that has every acknowledged write, which is the one that would win a Raft election. Pure.
 namespace orrery::migrate {
 
+/// A data directory whose replica could be the source of the migration.
 struct Candidate {
   std::string path;  ///< For messages.
   StoreLife life;

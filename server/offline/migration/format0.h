@@ -7,8 +7,9 @@
 #include "raft/core/conf_state.h"
 #include "storage/engine.h"
 
-/// Reads what 6e614ba stored: one Raft group, rows 'd' + key with bare values, and a log of client commands that are
-/// evaluated when they are applied. All functions that take an engine suspend, and return kCorruption for damage.
+/// Reads storage format 0, which release 0.0.1 wrote: one Raft group, rows 'd' + key with bare values, and a log of
+/// client commands that are evaluated when they are applied. All functions that take an engine suspend, and return
+/// kCorruption for damage.
 namespace orrery {
 class Committer;
 }
@@ -22,6 +23,7 @@ struct LastEntry {
   friend auto operator<=>(const LastEntry&, const LastEntry&) = default;
 };
 
+/// The Raft state of a store in storage format 0.
 struct Format0Replica {
   PeerId peer;  ///< Invalid: the store holds no replica.
   bool was_removed = false;
@@ -36,8 +38,8 @@ struct Format0Replica {
 /// Also checks every entry of the log.
 Result<Format0Replica> ReadFormat0Replica(EngineReader& engine);
 
-/// Applies all entries after `applied` to the rows, as 6e614ba would once they are committed. Does not move the applied
-/// index: for a scratch copy, once. `committer` writes to `engine`.
+/// Applies all entries after `applied` to the rows, as release 0.0.1 would once they are committed. Does not move the
+/// applied index: for a scratch copy, once. `committer` writes to `engine`.
 Status ReplayFormat0Log(EngineReader& engine, Committer& committer, LogIndex applied);
 
 /// Calls `visit` with each user key and value, in order, until it fails.

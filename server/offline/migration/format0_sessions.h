@@ -7,15 +7,15 @@
 
 namespace orrery::migrate {
 
-/// How a write of format 0 identifies itself.
+/// The identity by which format 0 detects a duplicate write.
 struct Format0WriteId {
   uint64_t session = 0;
   uint64_t sequence = 0;
   uint64_t lowest_unanswered = 0;
 };
 
-/// The session table of 6e614ba, reduced to what decides whether a logged write takes effect. Its rules and limits are
-/// part of format 0. Every `index` is a position in the Raft log. Never suspends.
+/// The session table of release 0.0.1, reduced to what decides whether a logged write takes effect. Its rules and
+/// limits are part of format 0. Every `index` is a position in the Raft log. Never suspends.
 class Format0Sessions {
  public:
   /// The stored checkpoint first, if there is one, then each journal row in order. kCorruption.

@@ -8,7 +8,7 @@
 
 namespace orrery::migrate {
 
-/// Takes one line for people, without its line end.
+/// Receives one line of progress for the operator, without a line end.
 using MigrationProgress = FunctionRef<void(const std::string& line)>;
 
 /// Converts the data directories of one stopped cluster from format 0, in place, and reports what it does. Blocks.

@@ -13,15 +13,15 @@
 
 namespace orrery::migrate {
 
-/// The files of one store during a migration. Everything stays inside the directory, which may be a mount point.
-/// All functions block; errors are the file system's unless stated.
+/// The files of one store during a migration. Everything stays inside the directory, which may be a mount point. All
+/// functions block, and return the file system's errors unless stated otherwise.
 ///
 ///   migrate.tmp/old/       a disposable copy of the old engine
 ///   migrate.tmp/engine/    the new engine
 ///   migrate.tmp/PREPARED   the baseline, once the new engine is complete and verified
-///   migrate.tmp/DECIDED    the same, once that holds for all directories
-///   MIGRATED               the same, once the new engine is in place
-///   format-0/              then the original files, as a data directory of their own
+///   migrate.tmp/DECIDED    the baseline, once all directories are prepared
+///   MIGRATED               the baseline, once the new engine is in place
+///   format-0/              the original files after the switch, as a data directory of their own
 class StoreDirectory {
  public:
   /// Locks the directory unless it is in the current format. kInvalidArgument: it is no store's. kAlreadyExists: it is

@@ -14,7 +14,7 @@ struct Copy {
   const Replica* replica = nullptr;
 };
 
-/// What all surveys together say about each Raft group. Pure; the surveys outlive it.
+/// Combines the surveys of all surviving stores by Raft group. Pure; the surveys must outlive it.
 class Census {
  public:
   /// Requires: no store twice.

@@ -6,7 +6,7 @@
 
 namespace orrery::recovery {
 
-/// A range of keys, and where its data comes from.
+/// A range of keys, and the surviving replica from which its data is recovered.
 struct Stretch {
   Bytes begin;
   Bytes end;                     ///< Empty: no end.

@@ -11,7 +11,8 @@ class StoreDirectory;
 
 namespace orrery::recovery {
 
-/// Told in log order what would take effect. Either may be empty; an error ends the replay.
+/// The callbacks that receive, in log order, the entries that would take effect. Either may be empty. An error ends the
+/// replay.
 struct ReplayListener {
   /// `command` lives only during the call.
   std::function<Status(const LogPosition& at, ByteView command)> on_command;

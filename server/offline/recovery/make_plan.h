@@ -7,6 +7,7 @@
 
 namespace orrery::recovery {
 
+/// The operator's choices for MakePlan.
 struct PlanOptions {
   std::set<StoreId> lost;    ///< Every store that the survivors know needs a survey or must be named here.
   bool allow_empty = false;  ///< Keys that no survivor holds become empty regions.

@@ -8,7 +8,7 @@
 
 namespace orrery::recovery {
 
-/// kCorruption, kVersionMismatch. Pure, like everything here.
+/// Decodes PD's rows, or returns kCorruption or kVersionMismatch. All functions of this header are pure.
 Result<PdState> PdStateOf(const PdRows& rows);
 
 /// The survey with the best log of the placement driver; null if no survivor holds its data.

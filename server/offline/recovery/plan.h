@@ -6,16 +6,18 @@
 
 #include "server/offline/recovery/survey.h"
 
-/// What each surviving store has to do so that together they form a new cluster. Plain values.
+/// The value types of a recovery plan, which says what each surviving store must do so that together they form a new
+/// cluster.
 namespace orrery::recovery {
 
+/// A surviving store, and the replicas that it keeps.
 struct Survivor {
   StoreLife store;
   uint64_t digest = 0;          ///< Survey::digest.
   std::vector<RegionId> stays;  ///< Its replicas that are left as they are, ascending. All others are removed.
 };
 
-/// A region that is founded with one voter.
+/// A region that the recovery creates anew, with one voter.
 struct Piece {
   Region region;
   std::string address;  ///< Of that voter, in a cluster without a placement driver.
@@ -27,7 +29,7 @@ struct Piece {
   StoreId store() const { return region.members.front().life.store; }
 };
 
-/// The placement driver as it is founded again. Without members in a cluster that has none.
+/// The initial state of the new cluster's PD. It has no members if the cluster has no PD.
 struct PdFounding {
   std::vector<GroupMember> members;
   LogIndex index;         ///< Its log goes on behind this one.
@@ -37,6 +39,7 @@ struct PdFounding {
   std::vector<KnownAddress> addresses;  ///< Of the survivors, as far as they are known.
 };
 
+/// A complete recovery plan. Every surviving store applies the same one.
 struct Plan {
   ClusterId old_cluster;
   ClusterId new_cluster;  ///< A hash of all other fields, so that stores that applied different plans stay apart.

@@ -6,7 +6,7 @@
 #include "raft/region/store.h"
 #include "storage/store_directory.h"
 
-/// What a survey and the application of a plan both read of a store that serves nothing.
+/// Reads the parts of a stopped store that both TakeSurvey and ApplyPlan need.
 namespace orrery::recovery {
 
 /// kNotFound: the directory is empty. kCorruption, kVersionMismatch, errors of the disk. Suspends.

@@ -9,10 +9,11 @@
 #include "api/timestamp.h"
 #include "raft/core/conf_state.h"
 
-/// What one surviving store contributes to a plan: its Raft state and the largest numbers that it holds, but no data.
-/// Plain values.
+/// The value types of a survey, which is one surviving store's input to a recovery plan. It holds the store's Raft
+/// state and its largest ids and timestamps, but no user data.
 namespace orrery::recovery {
 
+/// One member of a Raft group.
 struct GroupMember {
   PeerId peer;
   StoreLife life;
@@ -26,6 +27,7 @@ struct Configuration {
   std::vector<GroupMember> members;
 };
 
+/// The Raft state of one replica on a surviving store.
 struct Replica {
   PeerId self;
   Region applied;  ///< Without members while it waits for its first snapshot; the fields below are then empty.
@@ -46,7 +48,7 @@ struct Replica {
   bool initialised() const { return !applied.members.empty(); }
 };
 
-/// The store has given up its replicas of the region up to this peer.
+/// Records that the store has removed its replicas of `region` with ids up to `peer`.
 struct RemovedReplica {
   RegionId region;
   PeerId peer;
@@ -61,6 +63,7 @@ struct Maxima {
   Timestamp removal_point;
 };
 
+/// The last known address of a store.
 struct KnownAddress {
   StoreId store;
   std::string address;
@@ -69,6 +72,7 @@ struct KnownAddress {
 /// The rows of the placement driver (pd/records.h), by name.
 using PdRows = std::map<Bytes, Bytes>;
 
+/// Everything that a recovery plan needs to know about one surviving store.
 struct Survey {
   ClusterId cluster;
   StoreLife store;

@@ -11,8 +11,9 @@
 
 namespace orrery {
 
-/// A transaction of a cluster. Each read goes to this store's own replica if that leads, and else into a request. If
-/// all keys lie in one region that it leads, the commit is one entry of that log; else it is a client's commit.
+/// A Redis storage transaction in a cluster. Each read uses this store's replica if that is the leader, and otherwise
+/// sends a request. If all keys lie in one region that this store leads, the commit is a single log entry; otherwise it
+/// commits as any client does.
 class RedisClusterTransaction final : public RedisStorageTransaction {
  public:
   /// `leaders` may be null. It and `client` outlive the transaction.
@@ -69,7 +70,7 @@ class RedisClusterTransaction final : public RedisStorageTransaction {
   size_t rewrite_allowance_ = 0;
 };
 
-/// A base of the cluster's RedisStorage, through which the simulator's checks find its transactions.
+/// A base class of the cluster's RedisStorage, through which the simulator's checks find its open transactions.
 struct RedisOpenTransactions {
   IntrusiveList<RedisClusterTransaction, &RedisClusterTransaction::open_hook> open_transactions;
 };

@@ -6,9 +6,9 @@ namespace orrery {
 
 class RpcClient;
 
-/// What the stores of a cluster do for each other's Redis clients, besides messages (relay.h). Every store has one,
-/// whether or not it serves such clients itself, so a store that does not know RedisMethod::kPushes is of an earlier
-/// release.
+/// The services that a store provides for the Redis clients of other stores, apart from published messages (relay.h).
+/// Every store has one, even if it serves no Redis clients itself. A store that does not know RedisMethod::kPushes
+/// therefore runs an earlier release.
 struct RedisCoordination {
   /// Serves from now on. The references outlive it, and `node_server` handles no request after its end.
   RedisCoordination(Runtime& runtime, NodeId store, RpcClient& client, RpcServer& node_server)

@@ -6,9 +6,9 @@
 #include "runtime/base/time.h"
 #include "server/redis/data/storage.h"
 
-/// RedisMethod::kForward: one store has another run a transaction of its clients. The receiver commits only what the
-/// sender has permitted, so the sender can withdraw until then, and can look the outcome up afterwards. The work and
-/// its result are opaque here. Nothing suspends.
+/// The messages of RedisMethod::kForward, with which one store has another run a transaction for its clients. The
+/// receiver commits only with the sender's permission, so the sender can withdraw until then, and can look up the
+/// outcome afterwards. The work and its result are opaque here. Nothing suspends.
 namespace orrery {
 
 /// A sender repeats its request so often while it waits.
@@ -16,13 +16,14 @@ inline constexpr Duration kRedisForwardPoll = milliseconds(500);
 /// How long it asks in vain for a result that it cannot look up.
 inline constexpr Duration kRedisForwardSilenceMax = seconds(3);
 
-/// One attempt to commit, or one part of a reply.
+/// Identifies one attempt to commit, or one part of a reply.
 struct RedisForwardAttempt {
   uint64_t run = 0;     ///< Drawn when the work arrives, which it may do twice. 0: none.
   uint64_t number = 0;  ///< From 1. With a commit: the earlier ones of this run had no effect.
   bool operator==(const RedisForwardAttempt&) const = default;
 };
 
+/// A request that submits a forwarded transaction, polls it, or permits its commit.
 struct RedisForwardRequest {
   uint64_t id = 0;  ///< The same in all requests about one work.
   RedisForwardAttempt permits = {};
@@ -33,6 +34,7 @@ struct RedisForwardRequest {
   static Result<RedisForwardRequest> Decode(ByteView bytes);
 };
 
+/// The state of a forwarded transaction, as the store that runs it reports it.
 struct RedisForwardReply {
   enum class Verdict : uint8_t {
     kDone = 1,

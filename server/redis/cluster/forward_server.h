@@ -20,14 +20,14 @@ struct Runtime;
 
 /// Runs the transactions that other stores forward (forwarder.h), each in a fiber.
 class RedisForwardServer {
-  /// What is known of a store that forwards.
+  /// What this store knows about another store that forwards transactions to it.
   struct Origin {
     Instant silent_at = Instant::Min();  ///< When it last failed to permit a commit in time.
     bool is_far = false;
   };
 
  public:
-  /// One transaction that runs here. Only AwaitPermission and SendPart suspend.
+  /// One forwarded transaction that runs on this store. Only AwaitPermission and SendPart suspend.
   class Run {
    public:
     Run(RedisForwardServer& server, StoreId store, uint64_t number);

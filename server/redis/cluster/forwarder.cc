@@ -73,7 +73,7 @@ Result<Bytes> RedisForwarder::Run(StoreId store, ByteView work, FunctionRef<bool
     const bool is_other_run = request.permits.run != 0 && reply->attempt.run != request.permits.run;
     if (is_other_run || reply->verdict == ForwardVerdict::kForgotten) break;
     if (reply->verdict == ForwardVerdict::kDone) {
-      // Legal: the store may have died.
+      // The simulator may drop this reply, as if the other store had crashed before sending it.
       if (!result.empty() && runtime_.probes.Buggify("redis.forward.answer_lost", 0.05)) break;
       return Bytes(reply->result);
     }

@@ -29,9 +29,9 @@ struct RedisLocalCommit {
   std::vector<Row> rows = {};  ///< At least one is written, and no key is named twice.
 };
 
-/// The regions that this store leads, used without requests. It handles the usual case only. For everything else (a key
-/// that is led elsewhere, a lock, an expired lease, a limit, overload, damage) its functions return kNotLeader and have
-/// no effect: the caller then sends requests, which deal with it. Functions with a deadline suspend.
+/// Direct access to the regions that this store leads, without RPCs. It handles only the common case. For anything else
+/// (a key that is led elsewhere, a lock, an expired lease, a limit, overload, damage) its functions return kNotLeader
+/// and have no effect, and the caller falls back to RPCs. Functions with a deadline suspend.
 class RedisLocalLeaders : public LocalStore {
  public:
   struct Replica {

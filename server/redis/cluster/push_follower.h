@@ -13,9 +13,9 @@ class RedisWaits;
 class RpcClient;
 struct Runtime;
 
-/// Wakes this store's blocked clients for what is pushed at other stores, by following their logs (push_log.h) while
-/// any client is blocked. Where pushes may have been missed, as at a store of an earlier release, the first client of
-/// every key is woken to look for itself, at most ten times a second.
+/// Wakes this store's blocked clients when elements are pushed at other stores. It follows those stores' push logs
+/// (push_log.h) while any client is blocked. If pushes may have been missed, as at a store of an earlier release, it
+/// wakes the first client of every key to poll, at most ten times a second.
 class RedisPushFollower {
  public:
   /// `self`: this store. The references outlive it.

@@ -17,7 +17,7 @@ namespace orrery {
 
 struct Runtime;
 
-/// A request for pushes is answered after so long even if there are none.
+/// A request for pushes is answered after this long even if there are none.
 inline constexpr Duration kRedisPushHeartbeat = seconds(2);
 
 /// A part of a push log. As a request it has no keys, and its position is that of the last reply.
@@ -32,9 +32,9 @@ struct RedisPushes {
   static Result<RedisPushes> Decode(ByteView bytes);
 };
 
-/// The latest keys at which this store has written a list, sorted set or stream, in memory. Stores with blocked clients
-/// follow it (push_follower.h): a request is held until there is something after its position, so a lost reply loses
-/// nothing. Never suspends.
+/// An in-memory log of the latest keys at which this store has written a list, sorted set or stream. Stores with
+/// blocked clients follow it (push_follower.h). A request is held until the log grows past its position, so a lost
+/// reply loses nothing. Never suspends.
 class RedisPushLog {
  public:
   /// Serves from now on. `runtime` outlives it, and `server` handles no request after its end.

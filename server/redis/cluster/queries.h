@@ -10,8 +10,8 @@
 #include "server/redis/data/channels.h"
 #include "server/redis/data/events.h"
 
-/// Cursors and subscriptions, which stores keep in memory, as seen across the cluster. Stores that do not answer are
-/// left out. All functions suspend.
+/// Cluster-wide queries about the cursors, subscriptions and scripts that each store keeps in memory. Stores that do
+/// not answer are left out. Functions suspend unless stated otherwise.
 namespace orrery {
 
 class RedisRoster;

@@ -13,10 +13,11 @@ namespace orrery {
 
 struct Runtime;
 
-/// Sends published messages to one other store so that none overtakes another. What it is given outlives it.
+/// Sends published messages to one other store in order. The constructor's references must outlive it.
 ///
-/// Each message names the latest one before it that may still be repeated, and the store refuses it until that has
-/// arrived. One fiber takes the replies in order and repeats what is missing, so no publisher depends on another's.
+/// Each message names the latest earlier one that may still be resent, and the store refuses it until that one has
+/// arrived. One fiber takes the replies in order and resends what is missing, so no publisher depends on another's
+/// fiber.
 class RedisRelayLink {
  public:
   /// After which failures a message is repeated.

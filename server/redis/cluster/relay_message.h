@@ -8,7 +8,7 @@
 
 namespace orrery {
 
-/// A store refuses a format that it does not know with kCorruption.
+/// The wire formats of a relayed message. A store refuses an unknown format with kCorruption.
 enum class RedisRelayFormat : uint8_t {
   kUnnumbered = 1,  ///< Of 0.1.0.
   kNumbered = 2,    ///< Of 0.2.0.

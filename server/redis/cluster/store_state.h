@@ -12,7 +12,7 @@ namespace orrery {
 
 class RedisRoster;
 
-/// What one process keeps in memory that other stores ask about (queries.h).
+/// The in-memory Redis state of one process that other stores query (queries.h).
 struct RedisStoreState {
   const std::string address;  ///< Where it serves clients.
   RedisCursors cursors;

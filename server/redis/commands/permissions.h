@@ -4,8 +4,8 @@
 
 #include "server/redis/commands/command.h"
 
-/// What a command needs, as far as its words tell. RedisTransaction checks the rows that it goes on to touch. The
-/// functions require command.TakesWords(words.size()).
+/// Checks the permissions that a command needs, as far as its arguments show them. RedisTransaction checks the rows
+/// that the command then touches. The functions require command.TakesWords(words.size()).
 namespace orrery {
 
 /// Ok or NOPERM. The user must be able to read or write each key among `words`, even one that the command would not

@@ -26,6 +26,7 @@ class RedisEventSetting;
 class RedisMonitor;
 class RedisScripts;
 
+/// The counts of connections, commands and key lookups in one process, which INFO reports.
 struct RedisCounts {
   uint64_t connections = 0;  ///< Since the start.
   uint64_t connected = 0;    ///< Now.
@@ -35,7 +36,7 @@ struct RedisCounts {
   uint64_t misses = 0;
 };
 
-/// A client that has said something.
+/// The state of a connection that has sent a command, as CLIENT LIST and other connections see it.
 struct RedisPeer {
   std::string address;
   const RedisChoices* choices;
@@ -63,8 +64,8 @@ struct RedisPeer {
   }
 };
 
-/// Learns of the commits of all writers. Both functions suspend, and fail as a transaction does, or with a Redis error
-/// if the cluster is not upgraded.
+/// Follows the commits of all writers, for client-side caching and keyspace notifications. Both functions suspend. They
+/// fail as a transaction does, or with a Redis error if the cluster is not upgraded.
 class RedisChangeSource {
  public:
   virtual ~RedisChangeSource() = default;
@@ -75,7 +76,7 @@ class RedisChangeSource {
   virtual Status SetEventFlags(RedisEventFlags flags) = 0;
 };
 
-/// What the connections of one process share.
+/// The state that all Redis connections of one process share.
 struct RedisShared : RedisStoreState {
   RedisShared(RedisCommandTable table, Random shared_draws, Bytes password_wanted, std::string address_served)
       : RedisStoreState{.address = std::move(address_served), .cursors = RedisCursors(shared_draws.Split("cursors"))},

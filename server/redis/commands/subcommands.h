@@ -5,9 +5,10 @@
 
 #include "server/redis/commands/command.h"
 
-/// Commands whose second word says what they do.
+/// Dispatches commands whose second word names a subcommand.
 namespace orrery {
 
+/// One entry in a command's table of subcommands.
 struct RedisSubcommand {
   std::string_view name;  ///< In capitals.
   int arity = 2;          ///< As of RedisCommand.

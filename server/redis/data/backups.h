@@ -5,7 +5,7 @@
 
 namespace orrery {
 
-/// What BGSAVE, LASTSAVE and INFO reach. Nothing here suspends.
+/// The backup interface behind BGSAVE, LASTSAVE and INFO. Nothing here suspends.
 class RedisBackups {
  public:
   struct State {

@@ -11,8 +11,7 @@
 
 namespace orrery {
 
-/// Where walks stand, by the numbers that clients are given for it (SCAN). Those that were given long ago are
-/// forgotten.
+/// Maps the cursor numbers that SCAN gives to clients to their key positions. The oldest cursors are forgotten.
 class RedisCursors {
  public:
   explicit RedisCursors(Random random) : random_(random) {}

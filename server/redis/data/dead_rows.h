@@ -13,8 +13,9 @@ namespace orrery {
 
 class RedisTransaction;
 
-/// Rows that no command can see: the records of expired keys, expired fields, and members whose collection has expired,
-/// was removed or was replaced. Keys are places (layout.h), and times are milliseconds since 1970.
+/// Finds and removes dead rows, which no command can see: the records of expired keys, expired fields, and members
+/// whose collection has expired, was removed or was replaced. Keys are storage keys (RedisPlace in layout.h), and times
+/// are milliseconds since 1970.
 
 /// Where dead rows can be.
 KeySpan RedisDataSpan();
@@ -23,7 +24,7 @@ std::optional<ByteView> RedisRecordPlace(ByteView row);
 /// What RedisRowJudge needs of a record: all but the bytes of a string. A view into `record`.
 ByteView RedisRecordHead(ByteView record);
 
-/// Tells of rows, which it is shown in key order, when they die.
+/// Determines when each row becomes dead. It must be given the rows in key order.
 class RedisRowJudge {
  public:
   struct Verdict {
@@ -50,8 +51,8 @@ class RedisRowJudge {
   bool is_invalid_ = false;
 };
 
-/// Follows what is written, and so knows where and when rows die. Only its constructor's function knows how places
-/// become the keys of its spans. Nothing suspends.
+/// Observes writes, and records in a DueRanges where and when rows become dead. The constructor's `key_of` converts
+/// Redis storage keys to the keys of those ranges. Nothing suspends.
 class RedisWriteWatch {
  public:
   /// `due` outlives it. `key_of` keeps the order of places.

@@ -10,6 +10,7 @@
 
 namespace orrery {
 
+/// Where and how fast EmbeddedRedisBackups writes its backups.
 struct RedisBackupOptions {
   /// Opens the location for one backup, so that others can write to it in between. Blocks. Empty: there is none.
   std::function<Result<std::unique_ptr<backup::ObjectStore>>()> open_location = {};

@@ -11,8 +11,8 @@ namespace orrery {
 
 class RespWriter;
 
-// Errors in Redis' words, which begin with their kind ("ERR"). Every kInvalidArgument of a command is one of them:
-// RedisTransaction converts those of the storage.
+/// Errors with Redis' messages, which begin with their kind, such as "ERR". Every kInvalidArgument of a command is one
+/// of them: RedisTransaction converts those of the storage.
 Status RedisError(std::string_view words);
 Status RedisWrongType();
 Status RedisSyntaxError();

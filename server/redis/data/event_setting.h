@@ -12,8 +12,8 @@ class RedisStorage;
 class RedisTransaction;
 struct Runtime;
 
-/// One process's copy of notify-keyspace-events, which is a row of the storage. Whoever changes the row tells the
-/// other processes for as long as their copies last. Only Read suspends.
+/// One process's cached copy of notify-keyspace-events, which is stored in a row. The process that changes the row
+/// keeps notifying the others until their copies have expired. Only Read suspends.
 class RedisEventSetting {
  public:
   static constexpr Duration kTtl = minutes(1);

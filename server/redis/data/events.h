@@ -7,7 +7,7 @@
 #include "runtime/base/bytes.h"
 #include "runtime/base/status.h"
 
-/// Keyspace notifications as data (docs/use/redis/events.md). Nothing here suspends.
+/// The settings, events and stored rows of keyspace notifications (docs/use/redis/events.md). Nothing here suspends.
 namespace orrery {
 
 /// The value of notify-keyspace-events: a set of letters.
@@ -33,6 +33,7 @@ inline constexpr char kRedisGenericEvent = 'g';
 inline constexpr char kRedisHashEvent = 'h';
 inline constexpr char kRedisExpiryEvent = 'x';
 
+/// One keyspace notification, about the key that is stored at `place`.
 struct RedisEvent {
   Bytes place;
   char kind = kRedisGenericEvent;  ///< Its letter among the flags.

@@ -8,10 +8,11 @@
 
 namespace orrery {
 
-/// As in Redis.
+/// The latest expiry that a hash field can have, in milliseconds since 1970. Redis has the same limit.
 inline constexpr uint64_t kRedisFieldExpiryMax = (uint64_t{1} << 46) - 1;
 
-/// When the fields of one hash expire, in milliseconds since 1970. Each such field has two more rows:
+/// Reads and changes the expiry times of one hash's fields, in milliseconds since 1970. Each field with an expiry has
+/// two more rows:
 ///
 ///   s INCARNATION TIME FIELD   1
 ///   i INCARNATION FIELD        TIME, and the start timestamp of the transaction that set it

@@ -4,7 +4,8 @@
 
 namespace orrery {
 
-/// Whether the whole of `text` is what a pattern describes: * ? [abc] [^a-z] and a backslash. May yield.
+/// Returns true if the whole of `text` matches `pattern`, which may use * ? [abc] [^a-z] and backslash escapes. May
+/// yield.
 bool MatchesGlob(ByteView pattern, ByteView text);
 
 }  // namespace orrery

@@ -15,7 +15,7 @@ namespace orrery {
 /// Containers up to this size need no special care.
 inline constexpr size_t kRedisSmallContainer = 1024;
 
-/// push_back. May yield.
+/// Appends `item`, and moves the elements in slices if a large vector has to grow. May yield.
 template <class T>
 void PushInSlices(std::vector<T>& items, typename std::vector<T>::value_type item) {
   if (items.size() == items.capacity() && items.size() > kRedisSmallContainer) {
@@ -35,7 +35,7 @@ void PushInSlices(std::vector<T>& items, typename std::vector<T>::value_type ite
   YieldAfterWork();
 }
 
-/// std::reverse. May yield.
+/// Reverses `items` in slices. May yield.
 template <class T>
 void ReverseInSlices(std::vector<T>& items) {
   for (size_t i = 0; i < items.size() / 2; ++i) {

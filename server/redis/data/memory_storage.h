@@ -8,11 +8,11 @@
 
 namespace orrery {
 
-/// Rows in a map, for one transaction at a time and with a clock that its user sets. Copyable while no transaction is
-/// open. No call suspends or fails.
+/// A RedisStorage that keeps its rows in a map, runs one transaction at a time, and has a clock that its user sets. It
+/// is copyable while no transaction is open. No call suspends or fails.
 class RedisMemoryStorage final : public RedisStorage {
  public:
-  /// What scans would cost in a store, where an erased row stays for some minutes and is stepped over.
+  /// Counts what the operations would cost in a store, where scans step over an erased row for some minutes.
   struct ScanCost {
     std::set<Bytes> erased;
     uint64_t steps = 0;  ///< Of all scans, over rows and erased rows.

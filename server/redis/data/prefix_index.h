@@ -10,7 +10,7 @@
 
 namespace orrery {
 
-/// Which clients listen to which prefixes of keys. Nothing suspends.
+/// An index of the key prefixes to which clients listen. Nothing suspends.
 class RedisPrefixIndex {
  public:
   void Add(const Bytes& prefix, uint64_t client) { listeners_.emplace(prefix, client); }

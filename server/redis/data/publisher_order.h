@@ -6,14 +6,15 @@
 
 namespace orrery {
 
-/// The place of a transaction's messages among those of its connection. The connected store assigns it.
+/// Orders a transaction's published messages among those of its connection. The store that holds the connection assigns
+/// it.
 struct RedisPublisherStamp {
   uint64_t publisher = 0;    ///< Names the connection in the whole cluster. 0: its messages are in no order.
   uint64_t transaction = 0;  ///< Rises with each of its transactions.
 };
 
-/// Keeps one connection's messages in order at one store. They leave from whichever store runs their transaction, and
-/// the publisher waits only so long for each, so a later one can arrive first. Nothing suspends.
+/// Keeps one connection's published messages in order at a receiving store. They are sent by whichever store runs their
+/// transaction, and the publisher's wait for each is bounded, so a later one can arrive first. Nothing suspends.
 class RedisPublisherOrder {
  public:
   /// A publisher is remembered until at least so many others have published after it.

@@ -26,7 +26,7 @@ class RedisRankIndex {
     uint64_t before = 0;            ///< Rows in earlier buckets.
     uint64_t count = 0;
   };
-  /// Where a new bucket begins within an old one.
+  /// The point at which a new bucket begins within an old one.
   struct Cut {
     Bytes begin;
     uint64_t before = 0;  ///< Rows of the old bucket before it. Rising, above 0 and below its count.

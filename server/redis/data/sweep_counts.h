@@ -10,14 +10,14 @@ namespace orrery {
 class MetricsText;
 struct Runtime;
 
-/// By one transaction.
+/// What one cleanup transaction has erased.
 struct RedisErased {
   size_t rows = 0;
   size_t keys = 0;        ///< The records among them.
   bool has_more = false;  ///< A hash has further expired fields, so the same rows are worth another transaction.
 };
 
-/// What the removal of dead Redis rows has done in this process. Nothing suspends.
+/// Counts the work of removing dead Redis rows in this process. Nothing suspends.
 struct RedisSweepCounts {
   /// Counts a row under the Redis prefix that is not Redis data, and warns of one a minute.
   void CountForeign(Runtime& runtime, ByteView row);

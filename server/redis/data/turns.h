@@ -8,10 +8,10 @@
 
 namespace orrery {
 
-/// Writers of one process take turns at a key, instead of running into each other's transactions.
+/// Per-key locks that serialise the writers of one process, so that their transactions do not conflict.
 class RedisTurns {
  public:
-  /// A turn at several keys, until it is destroyed.
+  /// Holds the locks on several keys, and releases them on destruction.
   class Turn {
    public:
     /// Does not take them yet. `turns` outlives it, and `places` stay as they are until Release(). May yield.

@@ -12,7 +12,7 @@
 
 namespace orrery {
 
-/// Clients whose commands wait until somebody puts something under a key (BLPOP).
+/// Queues and wakes the clients that are blocked until a key receives data, as in BLPOP.
 class RedisWaits {
  public:
   class Waiter {

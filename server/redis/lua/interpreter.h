@@ -16,13 +16,13 @@ struct lua_Debug;
 
 namespace orrery::lua {
 
-/// A script that needs more has to ask its host, which lets few do so at a time.
+/// The memory that any script may use. For more it needs its host's permission, which few scripts have at a time.
 inline constexpr size_t kSmallMemoryBytes = size_t{4} << 20;
 inline constexpr size_t kUnchargedMemoryBytes = size_t{256} << 10;
 inline constexpr size_t kMemoryBytesMax = size_t{256} << 20;
 
-/// What a script runs in. It is called on the fiber's own stack and may suspend. An error ends the script at once,
-/// and no pcall catches it.
+/// The environment through which a script runs commands and uses resources. It is called on the fiber's own stack and
+/// may suspend. An error ends the script at once, and no pcall catches it.
 class Host {
  public:
   virtual ~Host() = default;
@@ -40,7 +40,7 @@ class Host {
   virtual uint32_t DrawSeed() = 0;
 };
 
-/// What a library has registered.
+/// A function that a library has registered.
 struct Function {
   Bytes name = {};
   std::optional<Bytes> description = {};
@@ -56,8 +56,8 @@ inline constexpr const char* kNameRule =
     "names can only contain letters, numbers, or underscores(_) and must be at least one character long and at most "
     "1024";
 
-/// One Lua 5.1 state with Redis' libraries. All runs of a script begin from the same bytes, so nothing of one
-/// reaches the next, and the same answers of the host give the same run.
+/// One Lua 5.1 state with Redis' libraries. All runs of a script begin from the same bytes, so no state leaks from one
+/// to the next, and the same answers of the host give the same run.
 class Interpreter {
  public:
   /// kBusy: there is no memory for it. Does not suspend.
@@ -103,7 +103,7 @@ class Interpreter {
   /// Limits a new coroutine like the script itself.
   static void LimitThread(lua_State* thread);
 
-  /// What the libraries keep outside the heap. Each run has its own.
+  /// The state that the Lua libraries keep outside the interpreter's heap. Each run has its own.
   struct Scratch {
     RespCommand words;
     RespWriter answer;  ///< Its protocol is the script's (redis.setresp).

@@ -4,7 +4,8 @@
 
 #include "runtime/base/bytes.h"
 
-/// What scripts can call. All of it runs on the interpreter's side stack (see Interpreter) and raises Lua errors.
+/// The libraries that scripts can call. Everything here runs on the interpreter's side stack (see Interpreter) and
+/// raises Lua errors.
 namespace orrery::lua {
 
 /// Opens all libraries, and replaces the globals by a read-only view of them.

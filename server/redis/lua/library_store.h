@@ -6,17 +6,18 @@
 #include "server/redis/data/redis_transaction.h"
 #include "server/redis/lua/interpreter.h"
 
-/// Libraries of functions, in rows that every store reads and that no grant is needed for. All functions suspend, and
-/// fail as RedisTransaction does, or with a Redis error for a malformed row.
+/// Stores function libraries in rows that every store reads, and that need no grant. All functions suspend, and fail as
+/// RedisTransaction does, or with a Redis error for a malformed row.
 namespace orrery {
 
+/// A function library: its source code and the functions that it registers.
 struct RedisLibrary {
   Bytes name = {};
   Bytes code = {};
   std::vector<lua::Function> functions = {};
 };
 
-/// What a call needs, unless its library is not compiled yet.
+/// What FCALL needs to know about a function, provided that its library is already compiled.
 struct StoredFunction {
   Bytes name;  ///< As it was registered.
   Bytes library;

@@ -4,10 +4,11 @@
 
 #include "server/redis/data/redis_transaction.h"
 
-/// The texts of scripts, by their SHA-1, in rows that every store reads and that no grant is needed for. All functions
+/// Stores the texts of scripts by their SHA-1, in rows that every store reads, and that need no grant. All functions
 /// suspend, and fail as RedisTransaction does.
 namespace orrery {
 
+/// The stored text of a script, and how it came to be stored.
 struct StoredScript {
   /// By SCRIPT LOAD. Others came by EVAL, and may be displaced by later ones.
   bool loaded = false;

@@ -4,7 +4,7 @@
 
 namespace orrery::lua {
 
-/// Forty small hexadecimal digits. May yield.
+/// Returns the SHA-1 of `data` as 40 lowercase hexadecimal digits. May yield.
 Bytes Sha1Hex(ByteView data);
 
 }  // namespace orrery::lua

@@ -6,7 +6,7 @@
 
 #include "server/redis/session/work.h"
 
-/// Whether a command's user may run it. `client` names the connection in the audit log.
+/// Authorises and audits Redis commands. `client` names the connection in the audit log.
 namespace orrery {
 
 /// What the command is restricted to; null: nothing. NOPERM for its user or as CheckRedisCommand; kUnavailable. May

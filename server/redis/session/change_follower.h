@@ -33,7 +33,7 @@ class RedisChangeFollower final : public RedisChangeSource {
   void OnLocalCommit(const RedisTransaction& transaction, bool is_certain);
 
  private:
-  /// The cluster's time, and an instant before it was taken.
+  /// A timestamp of the cluster, and the local time just before it was requested.
   struct TimeSample {
     Timestamp taken;
     Instant asked;

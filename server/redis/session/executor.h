@@ -10,7 +10,7 @@ namespace orrery {
 
 class RedisService;
 
-/// Whoever waits for the outcome of some work: a connection, or another store.
+/// The party that waits for the outcome of a RedisWork: a connection, or another store.
 class RedisRequester {
  public:
   virtual ~RedisRequester() = default;

@@ -6,7 +6,7 @@
 #include "server/redis/commands/command_table.h"
 #include "server/redis/session/work.h"
 
-/// Work as it travels to another store, and its outcome as it comes back. Nothing suspends.
+/// Encodes the work that is forwarded to another store, and the outcome that comes back. Nothing suspends.
 namespace orrery {
 
 /// Of the commands. Larger ones run at the client's own store.
@@ -15,7 +15,7 @@ inline constexpr size_t kRedisForwardedBytesMax = size_t{1} << 20;
 /// `rights_revision`: Authority::Revision() of the sender; 0 if access control is off.
 Bytes EncodeRedisWork(const RedisWork& work, int protocol, uint64_t rights_revision);
 
-/// Owns what its work points to, except for the client's name.
+/// Decoded work from another store. It owns everything that `work` points to, except for the client's name.
 struct RedisReceivedWork {
   RedisWork work;
   int protocol = 2;

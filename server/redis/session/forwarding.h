@@ -5,7 +5,7 @@
 #include "server/redis/cluster/forward_server.h"
 #include "server/redis/session/executor.h"
 
-/// A transaction at the store that leads its keys. Both functions suspend.
+/// Runs a transaction at the store that leads its keys. Both functions suspend.
 namespace orrery {
 
 /// Has the leader of `home` run the work. Nothing: it has had no effect there, and is to run here.

@@ -11,8 +11,8 @@ namespace orrery {
 
 class RedisService;
 
-/// At-least-once BLPOP and BRPOP for chosen lists (docs/use/redis/failover.md). The transaction of such a pop also
-/// stores a receipt with the element. The connection's next command confirms the pop, and removes the receipt. A
+/// Provides at-least-once BLPOP and BRPOP for chosen lists (docs/use/redis/failover.md). The transaction of such a pop
+/// also stores a receipt with the element. The connection's next command confirms the pop, and removes the receipt. A
 /// process renews the receipts of its connections; any process pushes the element of an expired one back. Owned by the
 /// service, which outlives it.
 class RedisRedelivery {
@@ -35,7 +35,7 @@ class RedisRedelivery {
   Task reviewing_;
 };
 
-/// The pops of one connection. It has at most one receipt.
+/// Records and confirms the at-least-once pops of one connection, which has at most one receipt at a time.
 class RedisPopConsumer final : public RedisPopRecorder {
  public:
   /// `redelivery` outlives it.

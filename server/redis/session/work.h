@@ -8,12 +8,12 @@
 
 #include "server/redis/commands/command.h"
 
-/// What the executor takes and returns (executor.h).
+/// The input and output types of the executor (executor.h).
 namespace orrery {
 
 class RedisPopConsumer;
 
-/// A command whose name and number of words are known to be right.
+/// A command whose name and number of arguments have been validated.
 struct RedisOrder {
   const RedisCommand* command = nullptr;
   RespCommand words;
@@ -22,14 +22,15 @@ struct RedisOrder {
   bool IsCachedRead() const { return is_tracked && (command->flags & (kRedisWrites | kRedisScript)) != kRedisWrites; }
 };
 
-/// How far a command has come that may need several transactions. The fields are those of RedisCall.
+/// The progress of a command that may need several transactions. The fields mean the same as in RedisCall.
 struct RedisProgress {
   std::optional<Duration> waits = {};
   bool goes_on = false;
   Bytes position = {};
 };
 
-/// The commands of one transaction, and all that they need to know of their client. What it points to outlives it.
+/// The commands of one transaction, and all that they need to know about their client. Everything that it points to
+/// must outlive it.
 struct RedisWork {
   enum class Kind : uint8_t {
     kTogether = 1,  ///< Commands that may share a transaction with those of other clients.
@@ -55,6 +56,7 @@ struct RedisWork {
   RedisPopConsumer* consumer = nullptr;  ///< For kAlone. Null: a pop is final.
 };
 
+/// The result of executing a RedisWork, apart from its reply.
 struct RedisOutcome {
   /// With all but kEnded the work has had no effect, has added nothing to the reply, and has to run again.
   enum class Verdict : uint8_t {
@@ -63,12 +65,12 @@ struct RedisOutcome {
     kLacksRoom,  ///< Its reply has to wait for memory.
     kNotHere,    ///< This store does not lead its keys.
   };
-  /// A command that was answered with an error, beside others.
+  /// A command that was answered with an error, while the others of its transaction went on.
   struct Failure {
     const RedisCommand* command = nullptr;
     Bytes kind = "ERR";  ///< The error's first word.
   };
-  /// To be published once the transaction has taken effect.
+  /// A message to publish once the transaction has taken effect.
   struct Message {
     size_t answer = 0;  ///< Where it belongs in the reply.
     RedisMessage message;

@@ -109,7 +109,7 @@ TEST_CASE("Redis groups: they move with their key, keep the record's format, and
     std::vector<KeyValue> rows = rig.Rows();
     std::erase_if(rows, [](const KeyValue& row) { return !row.key.starts_with(RedisPlace(0, "u")); });
     REQUIRE(rows.size() == 2);
-    CHECK(rows[0].value.size() == 1 + 8 * 8);  // Release 00001bd refuses any other length.
+    CHECK(rows[0].value.size() == 1 + 8 * 8);  // Release 0.1.0 refuses any other length.
   });
 }
 

@@ -10,7 +10,7 @@
 
 namespace orrery::testing {
 
-/// Runs Redis commands, whose names are in small letters, on rows in a map.
+/// A test client that runs Redis commands on a RedisMemoryStorage. Command names must be in lowercase.
 class RedisMemoryClient {
  public:
   /// What is answered. It must not be an error.

@@ -9,8 +9,8 @@ namespace orrery::testing {
 
 enum class RedisBackend : uint8_t { kCluster, kEmbedded };
 
-/// A simulated Redis service as a test sees it: through connections, and through the storage below. Functions suspend,
-/// and fail the test on an error.
+/// A test fixture that gives access to a simulated Redis service, both through connections and through its storage.
+/// Functions suspend, and fail the test on an error.
 struct RedisRig {
   Runtime& runtime;
   RedisService& service;

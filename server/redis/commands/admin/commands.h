@@ -5,7 +5,8 @@
 #include "server/redis/commands/command_table.h"
 #include "server/redis/data/access.h"
 
-/// Commands about the server that have a file of their own, and what they share. All may suspend.
+/// The server commands that have a file of their own, and their shared helpers. Functions may suspend unless stated
+/// otherwise.
 namespace orrery {
 
 Status RunRedisAcl(RedisCall& call);

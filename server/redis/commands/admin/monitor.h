@@ -19,7 +19,7 @@ namespace orrery {
 
 struct Runtime;
 
-/// What INFO, SLOWLOG and MONITOR report of one process. Owned by the service.
+/// Collects what INFO, SLOWLOG and MONITOR report about one process. Owned by the service.
 class RedisMonitor {
  public:
   struct SlowEntry {
@@ -67,13 +67,13 @@ class RedisMonitor {
   std::deque<SlowEntry> slow;    ///< Newest first.
   int64_t slow_micros = 10'000;  ///< Negative: nothing is slow.
   int64_t slow_entries_max = 128;
-  /// What INFO subtracts since CONFIG RESETSTAT. The metrics keep counting.
+  /// The counts at the last CONFIG RESETSTAT, which INFO subtracts. The metrics keep counting.
   struct Baseline {
     RedisCounts counts;
     RedisSweepCounts sweeps;
     RequestStats requests;
   } at_reset;
-  /// Since CONFIG RESETSTAT.
+  /// The counts of error replies since the last CONFIG RESETSTAT.
   struct Errors {
     uint64_t total = 0;
     std::map<Bytes, uint64_t> by_kind = {};               ///< By the first word of the reply.

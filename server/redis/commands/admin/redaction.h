@@ -5,8 +5,8 @@
 
 #include "server/redis/commands/command.h"
 
-/// The words of a command as others may see them: in the audit log, in MONITOR and in SLOWLOG. Unknown commands, such
-/// as MIGRATE or a misspelled AUTH, are shown nowhere. `words` need not fit the command's arity. Nothing here suspends.
+/// Redacts the words of a command for the audit log, MONITOR and SLOWLOG. Unknown commands, such as MIGRATE or a
+/// misspelled AUTH, are shown nowhere. `words` need not fit the command's arity. Nothing here suspends.
 namespace orrery {
 
 inline constexpr ByteView kRedisRedacted = "(redacted)";

@@ -14,7 +14,7 @@ namespace orrery {
 class Rights;
 struct RedisShared;
 
-/// What CLIENT TRACKING has chosen.
+/// The options that a client has chosen with CLIENT TRACKING.
 struct RedisTrackingMode {
   enum class Reads : uint8_t { kAll, kOptIn, kOptOut };
   Reads reads = Reads::kAll;
@@ -26,8 +26,9 @@ struct RedisTrackingMode {
   std::optional<std::shared_ptr<const Rights>> rights = {};  ///< As of the last review. Null: it had none.
 };
 
-/// Which clients of this process may have cached which keys (docs/use/redis/events.md). A key that it forgets, for any
-/// reason, is invalidated. Clients are the numbers of their connections. Functions may yield, unless stated.
+/// Tracks which clients of this process may have cached which keys (docs/use/redis/events.md). Whenever it forgets a
+/// key, for any reason, it invalidates that key. Clients are identified by their connection numbers. Functions may
+/// yield unless stated otherwise.
 class RedisTracking {
  public:
   /// `shared` outlives it.

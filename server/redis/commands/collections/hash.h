@@ -9,10 +9,11 @@
 
 namespace orrery {
 
-/// The fields of a hash that one command names. Functions with a result suspend, and return the transaction's errors.
+/// Reads and changes the fields of a hash for one command. Functions with a result suspend, and return the
+/// transaction's errors.
 class RedisHash {
  public:
-  /// What is known of a field. Changes keep it up to date.
+  /// The state of one field. The functions that change the field also update this.
   struct Field {
     std::optional<Bytes> value = {};  ///< Nothing: there is none, or it has expired. Empty after Set().
     uint64_t expires_ms = 0;          ///< 0: never.

@@ -4,12 +4,13 @@
 
 #include "runtime/base/bytes.h"
 
-/// Redis' compact sequences of strings and integers, which payloads (rdb.h) hold as strings. All functions may yield.
+/// Reads and writes Redis' compact sequences of strings and integers, which payloads (rdb.h) hold as strings. All
+/// functions may yield.
 namespace orrery {
 
 enum class RdbPack : uint8_t { kListpack, kZiplist, kIntset };
 
-/// After a read that fails, ok() is false and it is at its end.
+/// Reads the elements of a listpack, ziplist or intset. After a failed read, ok() is false and AtEnd() is true.
 class RdbPackReader {
  public:
   /// `bytes` outlives it.
@@ -31,6 +32,7 @@ class RdbPackReader {
   bool is_malformed_ = false;
 };
 
+/// Builds a listpack from strings and integers.
 class ListpackWriter {
  public:
   /// Requires: less than 4 GiB in all.

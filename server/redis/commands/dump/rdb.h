@@ -5,13 +5,13 @@
 #include "api/protocol/resp/resp_writer.h"
 #include "runtime/base/bytes.h"
 
-/// The payloads of DUMP and FUNCTION DUMP: values as they stand in Redis' RDB files, then the version of that format
-/// and a CRC-64. Everything here may yield.
+/// Reads and writes the payloads of DUMP and FUNCTION DUMP. A payload holds values in the format of Redis' RDB files,
+/// then the version of that format and a CRC-64. Everything here may yield.
 namespace orrery {
 
 class RedisTransaction;
 
-/// The first byte of a value.
+/// The first byte of a value in the RDB format, which gives its type and encoding.
 enum class RdbType : uint8_t {
   kString = 0,
   kList = 1,
@@ -42,6 +42,7 @@ enum class RdbType : uint8_t {
 /// The versions of the format, by the release of Redis that introduced them.
 enum class RdbVersion : uint8_t { kRedis5 = 9, kRedis7 = 10, kRedis74 = 12 };
 
+/// Builds a payload in the RDB format.
 class RdbWriter {
  public:
   void Type(RdbType type) { Raw(Bytes(1, static_cast<char>(type))); }
@@ -63,7 +64,7 @@ class RdbWriter {
   RespWriter bytes_;  ///< It grows without copying.
 };
 
-/// After a read that fails, all return zeros and ok() is false.
+/// Reads a payload in the RDB format. After a failed read, all reads return zeros and ok() is false.
 class RdbReader {
  public:
   /// A Redis error if the checksum is wrong. The arguments outlive it; `transaction` is charged for long strings.

@@ -3,8 +3,8 @@
 #include "server/redis/commands/command.h"
 #include "server/redis/commands/dump/rdb.h"
 
-/// A stream with its groups in a payload, behind its type. The key is word 1. Both functions suspend, and return Redis
-/// errors and those of the transaction.
+/// Writes and reads a stream and its groups in a DUMP payload, after the type byte. The key is word 1 of the command.
+/// Both functions suspend, and return Redis errors and those of the transaction.
 namespace orrery {
 
 /// As RdbType::kStreamWithCounters. Requires: the key exists.

@@ -3,7 +3,8 @@
 #include "server/redis/commands/command.h"
 #include "server/redis/commands/geo/geometry.h"
 
-/// Points and lengths in the words and replies of commands. Parsers fail with Redis errors. All may yield.
+/// Parses and writes the points and lengths of the GEO commands. Parsers fail with Redis errors. All functions may
+/// yield.
 namespace orrery {
 
 /// Word `at` is the longitude, and the next one the latitude.

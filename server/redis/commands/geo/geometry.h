@@ -7,10 +7,11 @@
 
 #include "runtime/base/bytes.h"
 
-/// Places on a sphere, as Redis stores them: the score of a member of a sorted set interleaves 26 bits of its longitude
-/// with 26 of its latitude. Angles are in degrees and lengths in meters. Nothing suspends.
+/// The geometry of points on a sphere, encoded as in Redis. The score of a member of a sorted set interleaves 26 bits
+/// of its longitude with 26 of its latitude. Angles are in degrees and lengths in meters. Nothing suspends.
 namespace orrery {
 
+/// A point on the Earth, with its longitude and latitude in degrees.
 struct GeoPoint {
   static constexpr double kLongitudeMax = 180;
   static constexpr double kLatitudeMax = 85.05112878;
@@ -29,7 +30,7 @@ struct GeoPoint {
   double latitude = 0;
 };
 
-/// A circle, or a box whose sides follow meridians and parallels.
+/// A search area: a circle, or a box whose sides follow meridians and parallels.
 struct GeoArea {
   /// From the center; nothing if `point` lies outside.
   std::optional<double> DistanceIfInside(const GeoPoint& point) const;

@@ -19,6 +19,7 @@ struct RedisPending {
   uint64_t deliveries = 1;
 };
 
+/// A consumer in a consumer group of a stream.
 struct RedisConsumer {
   Bytes name;
   uint64_t seen_ms = 0;  ///< When it last read or claimed, since 1970.
@@ -30,7 +31,7 @@ struct RedisConsumer {
 /// not moved.
 class RedisGroup {
  public:
-  /// Which entries the group has been given.
+  /// How far the group has read in its stream.
   struct Position {
     RedisStreamId last_delivered;
     std::optional<uint64_t> entries_read;  ///< nullopt: unknown.

@@ -7,12 +7,12 @@
 
 namespace orrery {
 
-/// Where in the order of IDs the rows of a pending list lie. A scan passes over every removed row until it is
-/// collected, and nearly all rows of a pending list are removed ones, so scans keep to these spans. They follow from
-/// Add() and Remove() alone, without reading a row. Nothing here suspends.
+/// Tracks the spans of stream IDs in which a pending list has rows. A scan steps over every removed row until garbage
+/// collection drops it, and nearly all rows of a pending list are removed ones, so scans keep to these spans. They are
+/// derived from Add() and Remove() alone, without reading a row. Nothing here suspends.
 class RedisIdSpans {
  public:
-  /// A range that is worth one scan.
+  /// A range of stream IDs that is read with one scan.
   struct Part {
     RedisStreamId first;
     RedisStreamId last;

@@ -4,8 +4,8 @@
 
 #include "server/redis/commands/streams/group.h"
 
-/// How far a consumer group has come: the entries-read and lag of XINFO. Both follow from counters, without a scan of
-/// the entries, so they are unknown while a deleted entry may lie ahead of the group. Functions suspend.
+/// Computes a consumer group's progress: the entries-read and lag of XINFO. Both follow from counters, without a scan
+/// of the entries, so they are unknown while a deleted entry may lie ahead of the group. Functions suspend.
 namespace orrery {
 
 /// Moves `position` to the entry `id`, the next one that the group is given.

@@ -9,7 +9,7 @@ namespace orrery {
 
 inline constexpr RedisStreamId kRedisStreamIdMax = {UINT64_MAX, UINT64_MAX};
 
-/// The IDs from `first` to `last`, both included, and which of them are wanted.
+/// A range of stream IDs from `first` to `last` inclusive, with a limit and a direction.
 struct RedisStreamQuery {
   RedisStreamId first;
   RedisStreamId last = kRedisStreamIdMax;

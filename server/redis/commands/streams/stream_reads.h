@@ -9,6 +9,7 @@
 /// may yield.
 namespace orrery {
 
+/// The parsed options of XREAD or XREADGROUP.
 struct RedisStreamRead {
   uint32_t count = UINT32_MAX;       ///< Of entries from each stream.
   std::optional<Duration> patience;  ///< nullopt: does not block.
@@ -20,7 +21,7 @@ struct RedisStreamRead {
 /// kInvalidArgument with Redis' error text.
 Result<RedisStreamRead> ParseStreamRead(const RedisCall& call);
 
-/// The items of a reply whose number, which comes first, is known last.
+/// Buffers the items of a reply whose count must be sent first but is known only at the end.
 class RedisReplyItems {
  public:
   /// They are written in the protocol of `reply`.

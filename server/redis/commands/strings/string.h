@@ -8,9 +8,9 @@
 
 namespace orrery {
 
-/// A string that one command works on, in parts. A short one lies in its record. A long one has a row for each *page*
-/// that is not all zeros, so a part costs what it is long. Offsets are in bytes. Functions with a result suspend, and
-/// return the transaction's errors.
+/// Reads and changes parts of a string value for one command. A short string lies in its record. A long one has a row
+/// for each *page* that is not all zeros, so the cost of an access depends only on its length. Offsets are in bytes.
+/// Functions with a result suspend, and return the transaction's errors.
 class RedisString {
  public:
   /// `record` was found at `place`, and is of a string. `call` outlives it.
