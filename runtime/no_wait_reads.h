@@ -5,9 +5,10 @@
 
 namespace orrery {
 
-/// The file reads of one RocksScope that must not wait for the disk. The host serves them from the operating system's
-/// page cache, up to a budget, and refuses all others. RocksDB takes a refusal for an I/O error and does not always
-/// pass it on, so after a refusal every result and every iterator of the scope is void, whatever its status says.
+/// Tracks the file reads of one RocksScope that must not wait for the disk. The host serves them from the operating
+/// system's page cache, up to a budget, and refuses all others. RocksDB takes a refusal for an I/O error and does not
+/// always pass it on, so after a refusal every result and every iterator of the scope is void, whatever its status
+/// says.
 ///
 /// It belongs to the thread of its scope. Nothing here suspends.
 class NoWaitReads {

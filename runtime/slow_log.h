@@ -12,7 +12,7 @@
 
 namespace orrery {
 
-/// Logs requests that took long, at most ten a second, and remembers the latest of those. Never suspends.
+/// Logs slow requests, at most ten a second, and remembers the latest ones that it logged. Never suspends.
 class SlowLog {
  public:
   struct Entry {

@@ -10,9 +10,10 @@
 
 namespace orrery {
 
-/// Which keys need a visit of some background work, and when: a timing wheel whose slots are sets of keys. Its memory
-/// is bounded. It never forgets a key; when it is full, it adds keys between those of one slot. Times are milliseconds
-/// since 1970. Spans need an upper end, and must not begin with the byte 0xff. Nothing suspends.
+/// Schedules the keys that some background work must visit. It is a timing wheel whose slots are sets of keys. Its
+/// memory is bounded, but it never forgets a key: when it is full, it joins the spans of a slot and so includes the
+/// keys between them. Times are milliseconds since 1970. Spans need an upper end, and must not begin with the byte
+/// 0xff. Nothing suspends.
 ///
 ///   Note...  ->  a slot  ->  Advance  ->  ready  ->  Finish
 ///

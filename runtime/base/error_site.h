@@ -37,7 +37,8 @@ class ErrorSite {
   size_t count_ = 0;
 };
 
-/// While it exists, it decides which calls of this thread fail. Instances nest like scopes. Nothing suspends.
+/// Decides which ErrorSite calls of this thread fail, for as long as it exists. Instances nest like scopes. Nothing
+/// suspends.
 class ErrorInjector {
  public:
   ErrorInjector();

@@ -7,7 +7,7 @@
 
 namespace orrery {
 
-/// `text` as one line of valid UTF-8 for a log or terminal: control characters and malformed bytes become \xNN.
+/// Returns `text` as one line of valid UTF-8 for a log or terminal: control characters and malformed bytes become \xNN.
 /// Backslashes stay, so the output of Printable() passes unchanged. For whole messages; use Printable() for a key.
 inline std::string EscapeLine(ByteView text) {
   namespace utf = boost::locale::utf;

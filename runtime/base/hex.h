@@ -7,7 +7,7 @@
 
 namespace orrery {
 
-/// Two digits a byte: "0aff".
+/// Encodes each byte as two lowercase hexadecimal digits, such as "0aff".
 std::string Hex(ByteView bytes);
 /// "0AFF".
 std::string UpperHex(ByteView bytes);

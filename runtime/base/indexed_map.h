@@ -9,8 +9,8 @@
 
 namespace orrery {
 
-/// A map from one of the types of ids.h that is searched by hash and walked in order, so that nothing depends on the
-/// order of a hash table. Its functions are those of std::map, and invalidate as little.
+/// A map whose keys are one of the id types of ids.h. Lookups use a hash table, but iteration is in key order, so
+/// nothing depends on hash order. Its functions behave like those of std::map, including which iterators stay valid.
 template <class Id, class Value>
 class IndexedMap {
  public:

@@ -8,7 +8,8 @@
 
 namespace orrery {
 
-/// A value for every key, stored once for each range of equal ones. At first all are `Value()`. Never suspends.
+/// Maps every key to a value, which is stored once for each range of keys with equal values. Initially all values are
+/// `Value()`. Never suspends.
 template <class Value>
 class KeyRangeMap {
  public:

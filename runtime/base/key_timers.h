@@ -10,8 +10,8 @@
 
 namespace orrery {
 
-/// At most one timer for each key, in bounded memory: it keeps those that are due first. Times are milliseconds since
-/// 1970. Nothing suspends.
+/// Holds at most one timer for each key. When its bounded memory is full, it keeps those that are due first. Times are
+/// milliseconds since 1970. Nothing suspends.
 ///
 ///   Set  ->  waiting  ->  Fire  ->  being visited  ->  End
 class KeyTimers {

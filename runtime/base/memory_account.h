@@ -9,10 +9,10 @@
 
 namespace orrery {
 
-/// The memory of one process against limits.memory_bytes (docs/reference/limits.md, "Memory"). It counts two things:
-/// all that the process has resident, so that nothing can be forgotten, and what requests in progress are charged, so
-/// that a burst is refused before it has been copied. Whoever is about to hold more for a client asks first. Sizes are
-/// in bytes. Belongs to one event loop; nothing here suspends.
+/// Accounts for the memory of one process against limits.memory_bytes (docs/reference/limits.md, "Memory"). It counts
+/// two things: all that the process has resident, so that nothing can be forgotten, and what requests in progress are
+/// charged, so that a burst is refused before it has been copied. Code that is about to hold more memory for a client
+/// must check here first. Sizes are in bytes. Belongs to one event loop; nothing here suspends.
 class MemoryAccount {
  public:
   /// A holder of no more is refused last, and one of 1 KiB never: so transactions can end, and operators act.
@@ -38,7 +38,7 @@ class MemoryAccount {
   /// For a new connection beside `open` others of its listener. kBusy names the limit.
   Status CheckConnection(size_t open);
 
-  /// What one holder has, until it is destroyed.
+  /// One holder's share of the account, which is released on destruction.
   class Charge {
    public:
     /// `account` outlives it. Null: nothing is refused.

@@ -6,7 +6,8 @@
 
 namespace orrery {
 
-/// Nullopt unless all of `text` is digits, without sign or blanks, and the number fits.
+/// Parses a decimal number. Returns nullopt unless all of `text` is digits, without sign or blanks, and the number
+/// fits.
 template <class Integer>
 std::optional<Integer> ParseDigits(std::string_view text) {
   Integer value = 0;

@@ -11,7 +11,7 @@
 
 namespace orrery {
 
-/// Times and errors of the requests of one protocol, by method. Never suspends.
+/// Records the latencies and errors of one protocol's requests, by method. Never suspends.
 class RequestStats {
  public:
   struct Method {

@@ -7,7 +7,7 @@
 
 namespace orrery {
 
-/// All keys that begin with `prefix`. Without an upper end if it consists of 0xff bytes.
+/// Returns the span of all keys that begin with `prefix`. It has no upper end if the prefix consists of 0xff bytes.
 KeySpan SpanOfPrefix(ByteView prefix);
 /// A span around [begin, end) whose bounds have at most `bytes` bytes.
 KeySpan ShortenedSpan(ByteView begin, ByteView end, size_t bytes);

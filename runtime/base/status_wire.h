@@ -5,8 +5,9 @@
 
 #include "runtime/base/status.h"
 
-/// Errors between processes. The protocols have no field for a reason, so the one reason that travels is spelled at the
-/// start of the message. Only code that encodes or decodes a reply uses this. Nothing here suspends.
+/// Encodes the errors that pass between processes. The protocols have no field for a reason, so the one reason that
+/// travels is spelled at the start of the message. Only code that encodes or decodes a reply uses this. Nothing here
+/// suspends.
 namespace orrery {
 
 /// Part of the wire format: never change it.

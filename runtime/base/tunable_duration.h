@@ -27,7 +27,8 @@ class TunableDuration {
   Duration shortest_;
 };
 
-/// While it exists, it decides the tunable durations of this thread. Instances nest like scopes. Nothing suspends.
+/// Overrides the TunableDuration values of this thread, for as long as it exists. Instances nest like scopes. Nothing
+/// suspends.
 class DurationOverride {
  public:
   DurationOverride();

@@ -33,7 +33,8 @@ class TunableSize {
   size_t usual_;
 };
 
-/// While it exists, it decides the tunable sizes of this thread. Instances nest like scopes. Nothing suspends.
+/// Overrides the TunableSize values of this thread, for as long as it exists. Instances nest like scopes. Nothing
+/// suspends.
 class SizeOverride {
  public:
   SizeOverride();

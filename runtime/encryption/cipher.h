@@ -19,7 +19,7 @@ void LoadAlgorithms();
 
 Bytes Draw(const Entropy& entropy, size_t bytes);
 
-/// 256 secret bits.
+/// A secret 256-bit key, with the ciphers and key derivation that use it.
 class Key {
  public:
   static constexpr size_t kBytes = 32;

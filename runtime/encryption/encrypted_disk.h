@@ -9,9 +9,9 @@
 
 namespace orrery::encryption {
 
-/// A Disk whose files are encrypted on another one, but for IsPlainFile. It hides the key record. Reads of a file whose
-/// header is damaged fail with kCorruption; other damage is left to the checksums of its content. A file can be
-/// truncated only to 0.
+/// A Disk that stores its files encrypted on another Disk, except those for which IsPlainFile holds. It hides the key
+/// record. Reads of a file whose header is damaged fail with kCorruption; other damage is left to the checksums of its
+/// content. A file can be truncated only to 0.
 class EncryptedDisk final : public Disk {
  public:
   /// Reads the key record of `below`, which outlives the result, and changes nothing. Null if the directory is to be

@@ -8,8 +8,8 @@
 
 namespace orrery::encryption {
 
-/// A Runtime whose disk and RocksDB environment encrypt. Both worlds put it between themselves and a node, so node
-/// code knows nothing of encryption.
+/// A Runtime whose disk and RocksDB environment encrypt. Both real and simulated processes put it between themselves
+/// and a node, so node code knows nothing of encryption.
 class EncryptedRuntime final : private RocksHost {
  public:
   /// What `below` refers to outlives the result, which outlives the node. It moves the directory to the first master

@@ -10,7 +10,7 @@
 
 namespace orrery::encryption {
 
-/// Before the content of an encrypted file. The sizes and offsets that its users see exclude it.
+/// The size of the header before the content of an encrypted file. The sizes and offsets that its users see exclude it.
 inline constexpr uint64_t kHeaderBytes = kDirectAlignment;
 /// A header begins so. Its salt follows, then a check value, then zeros.
 inline constexpr std::string_view kHeaderMagic = "ORRERYE1";
@@ -28,8 +28,8 @@ bool IsPlainFile(std::string_view path);
 /// although it was never synced. Only so is a damaged header before content never the work of a crash.
 bool NeedsDurableHeader(std::string_view path);
 
-/// The keys of a directory's files. Each is derived from the data key and the salt in the file's header, so files may
-/// be renamed and linked. Any thread may call it; nothing suspends.
+/// Derives the encryption keys of a directory's files. Each is derived from the data key and the salt in the file's
+/// header, so files may be renamed and linked. Any thread may call it; nothing suspends.
 class FileKeys {
  public:
   FileKeys(const Key& data_key, Entropy entropy) : data_key_(data_key), entropy_(std::move(entropy)) {}

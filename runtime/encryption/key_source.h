@@ -4,7 +4,7 @@
 
 namespace orrery::encryption {
 
-/// Where a program finds the text of its master keys (ParseMasterKeys). At most one is set.
+/// Where a program finds the text of its master keys (ParseMasterKeys). At most one field is set.
 struct KeySource {
   std::string file = {};
   std::string command = {};  ///< For /bin/sh; it prints the text.

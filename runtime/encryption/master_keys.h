@@ -13,7 +13,7 @@ namespace orrery::encryption {
 inline constexpr char kKeyRecordName[] = "ENCRYPTION";
 inline constexpr size_t kKeyRecordBytesMax = 4096;
 
-/// What a program encrypts with.
+/// The master keys and the entropy with which a program encrypts its data.
 struct Options {
   /// The first protects new records; all open existing ones. Empty: nothing is encrypted, and what is, is refused.
   std::vector<Key> master_keys = {};
@@ -29,7 +29,7 @@ Result<std::vector<Key>> ParseMasterKeys(std::string_view text);
 /// The record of `data_key` under the first master key. Requires: there is one.
 Bytes WrapDataKey(const Key& data_key, const Options& options);
 
-/// What anybody can read in a record: Key::Id of its two keys.
+/// The public part of a key record: the Key::Id of its master key and of its data key.
 struct KeyIds {
   Bytes master;
   Bytes data;

@@ -8,8 +8,8 @@
 
 namespace orrery::encryption {
 
-/// One master key, and entropy for one thread, that are functions of `random`. They protect nothing: for simulations
-/// and tests.
+/// Returns options with one master key and single-threaded entropy, both derived from `random`. They protect nothing,
+/// and are only for simulations and tests.
 inline Options SeededKeys(Random random) {
   Options options{.entropy = [shared = std::make_shared<Random>(random)](std::span<char> out) {
     Bytes drawn;

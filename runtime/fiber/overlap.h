@@ -15,8 +15,8 @@ namespace orrery {
 /// Returns the error with the lowest index. Suspends until every step that began has ended; throws Cancelled.
 Status RunOverlapped(Domain& domain, size_t count, FunctionRef<Status(size_t)> step);
 
-/// What `read` returns for each of `items`, in their order, or the first error. `read` returns a Result and runs as a
-/// step of RunOverlapped.
+/// Returns the results of `read` for each of `items`, in their order, or the first error. `read` returns a Result and
+/// runs as a step of RunOverlapped.
 template <class Value, class Items, class Read>
 Result<std::vector<Value>> ReadOverlapped(Domain& domain, const Items& items, const Read& read) {
   std::vector<Value> values(items.size());

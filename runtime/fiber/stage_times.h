@@ -13,7 +13,8 @@
 
 namespace orrery {
 
-/// Where the time of one request goes. While it lives, every ScopedStage on the same fiber adds to it. Never suspends.
+/// Breaks the duration of one request down by stage. While it lives, every ScopedStage on the same fiber adds to it.
+/// Never suspends.
 class StageTimes {
  public:
   /// Requires: a fiber, on which it is also destroyed.
@@ -57,7 +58,8 @@ class StageTimes {
   std::array<std::pair<std::string_view, Duration>, 8> stages_{};
 };
 
-/// Counts its lifetime as a stage of the fiber's StageTimes, if there is one. Of nested stages the outer one counts.
+/// Counts its lifetime as a stage of the fiber's StageTimes, if there is one. If stages nest, only the outer one
+/// counts.
 class ScopedStage {
  public:
   /// `name` is a string literal.

@@ -7,7 +7,7 @@
 
 namespace orrery::encryption {
 
-/// The Entropy of the operating system.
+/// Fills `out` with random bytes from the operating system. It implements Entropy.
 void OsEntropy(std::span<char> out);
 
 /// The keys of `source`, with OsEntropy; none if it is empty. Blocks, for a command up to a minute. kInvalidArgument:

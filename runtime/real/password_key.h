@@ -6,8 +6,8 @@
 
 namespace orrery {
 
-/// PBKDF2-HMAC-SHA256: 32 bytes. Blocking, in proportion to `iterations`; any thread may call it. Requires: 1 to
-/// INT_MAX iterations, and arguments shorter than 2 GiB.
+/// Derives a 32-byte key with PBKDF2-HMAC-SHA256. Blocking, in proportion to `iterations`; any thread may call it.
+/// Requires: 1 to INT_MAX iterations, and arguments shorter than 2 GiB.
 Bytes DerivePasswordKey(ByteView password, ByteView salt, uint32_t iterations);
 
 }  // namespace orrery

@@ -9,9 +9,9 @@
 
 namespace orrery {
 
-/// Bounds the bytes of large requests that one process has under way to each node. Without it they queue in the
-/// connection until their attempts time out, and the node receives nothing but requests that nobody waits for. Small
-/// requests never wait. Must outlive its slots.
+/// Limits the bytes of large requests that one process has in flight to each node. Without the limit they would queue
+/// in the connection until they time out, and the node would receive only abandoned requests. Small requests never
+/// wait. Must outlive its slots.
 class SendWindows {
  public:
   static constexpr size_t kBytesMax = size_t{8} << 20;
@@ -19,7 +19,7 @@ class SendWindows {
   /// `bytes_max`: for each node. A request is large from a 128th of that. Requires: `bytes_max` >= 128.
   explicit SendWindows(size_t bytes_max) : bytes_max_(bytes_max) {}
 
-  /// The room of one attempt, until it is destroyed.
+  /// One attempt's share of a node's window, which is released on destruction.
   class Slot {
    public:
     Slot() = default;

@@ -15,7 +15,8 @@ namespace orrery {
 /// wait cannot deadlock. Owned by the network; nothing here blocks.
 class FramePool {
  public:
-  /// What one connection holds or waits for. Must be given to Release before it or the pool is destroyed.
+  /// The memory that one connection holds or waits for. It must be passed to Release before it or the pool is
+  /// destroyed.
   class Share {
    public:
     bool waits() const { return frame_bytes_ > 0 && !granted_; }

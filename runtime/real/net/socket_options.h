@@ -6,7 +6,7 @@
 
 namespace orrery {
 
-/// Ignores errors: a refused option costs speed or a later timeout, never correctness.
+/// Sets a socket option and ignores errors, because a refused option costs speed or a later timeout, never correctness.
 inline void SetSocketOption(int fd, int level, int name, int value) {
   static_cast<void>(::setsockopt(fd, level, name, &value, sizeof(value)));
 }

@@ -6,7 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 
-// TCMalloc's C interface. Null unless the program is linked with it.
+/// TCMalloc's C interface. The functions are null unless the program is linked with it.
 extern "C" {
 // NOLINTBEGIN(readability-identifier-naming)
 [[gnu::weak]] void MallocExtension_ReleaseFreeMemory();

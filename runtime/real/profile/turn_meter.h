@@ -11,7 +11,7 @@ namespace orrery {
 /// The CPU time that the calling thread has used, in user space and in the kernel.
 Duration ThreadCpuTime();
 
-/// Records how much CPU time the turns of an event loop take. Belongs to the loop's thread; never suspends.
+/// Records how much CPU time the iterations of an event loop take. Belongs to the loop's thread; never suspends.
 class TurnMeter {
  public:
   /// Records a turn that ended at `now`. Requires: `now` is not negative and never runs backwards.

@@ -20,7 +20,7 @@ struct Credentials {
   std::string valid_until;  ///< For people.
 };
 
-/// From now, by this machine's wall clock; whole seconds count.
+/// A certificate's validity period, as offsets from now by this machine's wall clock. Only whole seconds count.
 struct Validity {
   Duration begin = -hours(1);  ///< Other machines' clocks may be behind.
   Duration end = hours(24);

@@ -10,7 +10,7 @@
 
 namespace orrery {
 
-/// "2031-05-01 12:00:00 UTC".
+/// Formats a certificate's time, such as "2031-05-01 12:00:00 UTC".
 inline std::string CertificateTimeText(const ASN1_TIME* time) {
   std::tm parts{};
   return ASN1_TIME_to_tm(time, &parts) == 1 ? UtcText(parts) : "a malformed date";

@@ -13,7 +13,7 @@ class Log;
 class MetricsText;
 class TlsIdentity;
 
-/// Tells when a process's certificates expire: as a metric, and in the log once a day as the date comes near. Nothing
+/// Reports when a process's certificates expire, as a metric, and in the log once a day as the date comes near. Nothing
 /// here suspends.
 class CertificateWatch {
  public:

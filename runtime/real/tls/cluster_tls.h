@@ -19,8 +19,8 @@ class TlsIdentity;
 /// A store's must also be signed by one of its own CAs. Blocks while it reads the files.
 Status CheckClusterTls(const ClusterTlsOptions& options, NodeId node);
 
-/// The TLS of one RealNetwork: its certificates, and who may be which node. Owned by the network. Nothing here
-/// suspends.
+/// Holds the certificates of one RealNetwork, and decides which certificate may act as which node. Owned by the
+/// network. Nothing here suspends.
 class ClusterTls {
  public:
   /// Errors as CheckClusterTls; a reload that fails those checks is logged and ignored. `clock` and `log` outlive it.
