@@ -10,8 +10,8 @@ namespace orrery::sim {
 
 class SimDisk;
 
-/// The master keys of one machine, kept as an operator keeps them: each boot brings a new one, and the earlier ones are
-/// dropped as soon as a rotation has reported success.
+/// Rotates the master keys of one simulated machine as an operator would. Each boot brings a new key, and the earlier
+/// ones are dropped as soon as a rotation has reported success.
 class MachineKeys {
  public:
   /// Without `encrypts` there are never any.
