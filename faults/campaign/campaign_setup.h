@@ -8,7 +8,7 @@
 
 namespace orrery::faults {
 
-/// The names and contents of the scenarios that a campaign's results depend on, as they are now.
+/// Returns the names and current content hashes of the scenarios that a campaign's results depend on.
 Result<std::string> ScenarioHashes(const CampaignOptions& options);
 
 /// Names the run and chooses its seeds. A campaign that is resumed keeps the label, and unless the options say

@@ -10,13 +10,14 @@
 #include "runtime/base/status.h"
 #include "sim/exit_codes.h"
 
-// How a campaign and a merge both end.
+// The final steps that a campaign and a merge of shards share.
 namespace orrery::faults {
 
 /// The probes and faults whose absence is worth reporting: those of this build that are not retired. The probes of the
 /// stores say nothing about a user's program, so its campaigns watch only faults.
 std::set<std::string> WatchedNames(const CampaignSetup& setup, const KnownFailures& known);
 
+/// Where Conclude finds the files of failures, and where it writes the reports and the history.
 struct ConclusionOptions {
   std::vector<std::string> folders;  ///< Where the files of failing seeds are.
   std::string out;                   ///< An existing folder for the reports and copies of those files; empty: none.

@@ -15,7 +15,7 @@ enum class FailureState : uint8_t {
   kQuiet,  ///< Nothing failed, but the evidence is thin.
   kGone,   ///< Its replays passed, and a later commit names it or fresh seeds should have shown it often enough.
 };
-/// "open", "quiet" or "gone".
+/// Returns "open", "quiet" or "gone".
 std::string_view FailureStateName(FailureState state);
 
 /// A failure that fresh seeds should have shown so many times, and did not, is gone.
@@ -24,7 +24,7 @@ constexpr double kExpectedUntilGone = 5;
 /// Eight hexadecimal digits that stand for a signature in commands, issues and commit messages.
 std::string FailureId(std::string_view signature);
 
-/// What a series of runs says about one signature.
+/// The state of one failure signature over a series of runs.
 struct TrackedFailure {
   std::string id;
   std::string signature;

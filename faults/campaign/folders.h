@@ -7,7 +7,7 @@
 
 namespace orrery::faults {
 
-/// Makes it and its parents, unless it is there. Errors: SystemError().
+/// Creates a folder and its parents, unless it exists. Errors: SystemError().
 Status MakeFolder(const std::string& path);
 
 /// "PATH/NAME" for each entry, sorted. A folder that does not exist is empty. Errors: SystemError().

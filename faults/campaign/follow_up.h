@@ -8,7 +8,7 @@
 #include "faults/process/worker_pool.h"
 #include "runtime/base/status.h"
 
-// What the steps that follow up on a failure share: shrinking it, recording it, and writing its page.
+// Helpers for the steps that follow up on a failure: shrinking it, recording it, and writing its page.
 namespace orrery::faults {
 
 /// To its end, or until it is killed at a limit. When `stop` says so the child is asked to end, so that it ends its

@@ -7,7 +7,7 @@
 
 namespace orrery::faults {
 
-/// What a campaign did not run.
+/// The work that a campaign should have run and did not, described in sentences.
 struct Gaps {
   std::vector<std::string> sentences;
   bool undecided = false;  ///< Without a failure, its verdict is kUndecided.

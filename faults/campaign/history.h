@@ -13,7 +13,7 @@
 
 namespace orrery::faults {
 
-/// What the command line says about the history.
+/// The command-line options that locate a campaign's history.
 struct HistoryOptions {
   std::string folder;       ///< Empty: there is no history.
   bool may_be_new = false;  ///< A missing history is begun, not refused.

@@ -10,7 +10,7 @@
 
 namespace orrery::faults {
 
-/// A failure keeps so many examples.
+/// The most examples that are kept for one failure.
 constexpr size_t kExamplesMax = 4;
 
 /// The examples of a failure after a run, the best first: shrunk ones before others, and those that still fail before

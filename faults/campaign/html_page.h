@@ -7,7 +7,8 @@
 #include "faults/campaign/failure_states.h"
 #include "sim/exit_codes.h"
 
-// What the pages of a campaign and of a history share. Arguments are plain text, unless their name says HTML.
+// The HTML building blocks of the pages of a campaign and of a history. Arguments are plain text, unless their name
+// says HTML.
 namespace orrery::faults {
 
 /// A whole page, which may neither run scripts nor load anything.

@@ -8,7 +8,7 @@
 
 namespace orrery::faults {
 
-/// The shards of one campaign, as one report: docs/simulate/campaigns.md.
+/// The options for merging the shards of one campaign into one report (docs/simulate/campaigns.md).
 struct MergeOptions {
   std::vector<std::string> folders;  ///< Each is the --out of a shard, or holds such folders.
   std::string out;                   ///< Folder for the reports; empty: none is written.

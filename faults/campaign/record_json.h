@@ -6,7 +6,7 @@
 #include "faults/campaign/json_reader.h"
 #include "faults/campaign/run_record.h"
 
-// The parts of a run's record that other files contain too.
+// Converts the parts of a run's record that other files also contain to and from JSON.
 namespace orrery::faults {
 
 nlohmann::json ExampleJson(const FailureExample& example);

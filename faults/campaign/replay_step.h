@@ -13,7 +13,7 @@
 
 namespace orrery::faults {
 
-/// A capsule is replayed as it is, and then under so many salts.
+/// A capsule is replayed unchanged, and then with this many different salts.
 constexpr uint64_t kReplaySalts = 20;
 
 /// Replays this shard's part of the history's failures that are not gone, in `jobs` processes. The replays of an

@@ -12,7 +12,7 @@
 
 namespace orrery::faults {
 
-/// What the history keeps of a failing seed.
+/// The form in which the history keeps a failing seed.
 enum class ExampleForm : uint8_t {
   kShrunk,  ///< A shrunk capsule.
   kWhole,   ///< The capsule of the whole run.
@@ -41,7 +41,7 @@ enum class ReplayOutcome : uint8_t {
   kImpossible,  ///< Neither its capsule nor its scenario can be run any more.
 };
 
-/// What one run's replays of an example showed.
+/// The result of replaying one example in one run.
 struct ExampleReplay {
   std::string signature;  ///< Of the failure.
   std::string example;    ///< FailureExample::name.
@@ -60,7 +60,7 @@ struct RunFailure {
   std::vector<FailureExample> examples;
 };
 
-/// What is remembered of a campaign, on one machine or many: the file runs/NAME.json of a history.
+/// The stored summary of one campaign, on one machine or many. It is the file runs/NAME.json of a history.
 struct RunRecord {
   /// Stands for the scenario in the counts of a ledger, which does not tell scenarios apart.
   static constexpr const char* kAnyScenario = "";

@@ -12,7 +12,7 @@
 
 namespace orrery::faults {
 
-/// Which of the machines of a campaign this is. A campaign on one machine is shard 0 of 1.
+/// The index of this machine among those of a campaign. A campaign on one machine is shard 0 of 1.
 struct ShardNumber {
   static constexpr uint64_t kCountMax = 1000;
 
@@ -27,7 +27,7 @@ Status CheckRunName(std::string_view name);
 /// From 1 to 10^15, so that programs that read JSON's numbers as doubles get every seed right.
 uint64_t FirstSeedOfRun(std::string_view name);
 
-/// Consecutive seeds of each scenario.
+/// A range of consecutive seeds, which applies to each scenario.
 struct SeedRange {
   uint64_t first = 1;
   uint64_t count = 0;  ///< 0: without end.
@@ -36,7 +36,7 @@ struct SeedRange {
 /// limited range has a seed for every shard.
 SeedRange SeedsOfShard(SeedRange all, ShardNumber shard);
 
-/// What the shards of a campaign have in common.
+/// The settings that all shards of a campaign share.
 struct CampaignSetup {
   std::string run;
   std::string label;  ///< The date, and the commit or what --label said.
@@ -62,7 +62,7 @@ enum class ShardEnding : uint8_t {
   kFinished,
 };
 
-/// What results.jsonl does not say about a shard: the file shard.json beside it.
+/// The content of shard.json, which holds the facts about a shard that its results.jsonl lacks.
 struct ShardRecord {
   static constexpr const char* kFileName = "shard.json";
 

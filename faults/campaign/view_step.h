@@ -7,8 +7,9 @@
 #include "faults/campaign/groups.h"
 #include "faults/campaign/seed_runner.h"
 
-// What is made of a failure by running it once more. Both steps write into `options.folder`, and take the first dozen
-// of `groups`, which are those of `results`. `say` gets lines for the user; `stop` is asked often. They block.
+/// Produces a failure's page or capsule by running it once more. Both steps write into `options.folder`, and take the
+/// first dozen of `groups`, which are those of `results`. `say` gets lines for the user; `stop` is polled often. They
+/// block.
 namespace orrery::faults {
 
 /// Runs `view` for each kind of failure, on its shrunk capsule, its recording or else its cheapest seed. Seeds that

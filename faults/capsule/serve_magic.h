@@ -4,7 +4,7 @@
 
 namespace orrery::faults {
 
-/// How a recording of `orrery-sim serve` begins, in every format version. No capsule does.
+/// The first bytes of a recording of `orrery-sim serve`, in every format version. No capsule begins with them.
 constexpr std::string_view kServeRecordingMagic = "orrery-sim recording ";
 
 }  // namespace orrery::faults

@@ -8,8 +8,8 @@
 
 namespace orrery::faults {
 
-/// For how long, in all, those stores were paused that are one of the two voters of some group. Such a group has no
-/// quorum while either is paused. The pauses of other processes do not count.
+/// Returns the total pause time of the stores that vote in a group of exactly two voters. Such a group has no quorum
+/// while either is paused. The pauses of other processes do not count.
 inline Duration PausesOfNeededVoters(std::span<const Electorate> groups,
                                      const std::function<Duration(StoreId)>& paused) {
   std::set<StoreId> needed;

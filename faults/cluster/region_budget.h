@@ -10,8 +10,8 @@
 
 namespace orrery::faults {
 
-/// The fault budget of a cluster with a placement driver: which stores may lose their durable state so that every
-/// region, and the driver's own group, keeps an intact majority. Changes nothing in the cluster.
+/// The fault budget of a cluster with PD. It decides which stores may lose their durable state while every region, and
+/// PD's own group, keeps an intact majority. Changes nothing in the cluster.
 class RegionBudget {
  public:
   /// `oracle` outlives the budget. `replicas` is what the driver gives each region.

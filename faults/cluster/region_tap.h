@@ -23,11 +23,11 @@ enum class Reach : uint8_t {
   kMembers,   ///< Every member.
 };
 
-/// The network of a client process, which notes what its requests ask for and what becomes of them. Changes nothing.
-/// Times are those of the client's clock.
+/// Intercepts the network of a client process, and records what its requests need and how they end. It passes all
+/// messages on unchanged. Times are those of the client's clock.
 class RegionTap final : public Network, private Receiver {
  public:
-  /// What some requests depend on.
+  /// The regions and stores that a set of requests depends on.
   struct Use {
     bool is_known = true;        ///< False: they may need every member of every region.
     bool is_raw = true;          ///< All of them are for raw data, or look up regions.

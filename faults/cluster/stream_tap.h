@@ -8,7 +8,8 @@
 
 namespace orrery::faults {
 
-/// The streams of a client process, which tell its RegionTap whenever they are used. Changes nothing.
+/// Wraps the streams of a client process, and notifies its RegionTap whenever one is used. It passes all bytes on
+/// unchanged.
 class StreamTap final : public StreamTransport {
  public:
   /// Both outlive it, and every use of its streams.

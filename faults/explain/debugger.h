@@ -10,7 +10,7 @@
 
 namespace orrery::faults {
 
-/// What --break-at takes besides the number of an event.
+/// The value of --break-at that stops at the violation instead of at a numbered event.
 inline constexpr std::string_view kBreakAtViolation = "violation";
 /// Why `text` is no argument of --break-at; empty if it is one.
 std::string CheckBreakAt(const std::string& text);

@@ -7,8 +7,8 @@
 
 namespace orrery::faults {
 
-/// Of many calls with the same request and reply, or equal Raft messages, excerpts then have only the first two and the
-/// last, which says how many there were.
+/// Folds repeated calls with the same request and reply, and equal Raft messages. Excerpts then show only the first two
+/// and the last, which says how many there were.
 void FoldRepeats(std::vector<TimelineEvent>& events);
 
 /// The events that tell what happened to `subject` up to the event at index `pivot` and shortly after: changes of its

@@ -8,6 +8,7 @@
 
 namespace orrery::faults {
 
+/// The options of `orrery-sim explain`.
 struct ExplainOptions {
   Subject asked;  ///< Empty: the subject of the violation.
   /// As `count` of ChooseExcerpt. By default 40 around a violation, and all of what is asked for.

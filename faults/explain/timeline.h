@@ -28,7 +28,7 @@ struct TimelineEvent {
   bool witness = false;  ///< Part of the evidence for the violation.
 };
 
-/// What an explanation is about.
+/// The keys, transactions, regions and lanes that an explanation is about.
 struct Subject {
   std::set<std::string> keys;
   std::set<uint64_t> txns;

@@ -4,7 +4,8 @@
 
 namespace orrery::faults {
 
-/// The writer of a HistoryDrill, and the administrator of its keyspaces. Every function suspends.
+/// The application in a HistoryDrill: it writes the keys and administers the keyspaces. Functions suspend unless stated
+/// otherwise.
 class HistoryApplication {
  public:
   /// `scene` outlives it.

@@ -6,7 +6,7 @@
 namespace orrery::faults {
 
 /// The backup service of a HistoryDrill. It follows whichever cluster answers, takes backups and prunes them, all at
-/// one location, and judges what that location would restore. Every function suspends.
+/// one location, and checks what that location would restore. Every function suspends.
 class Archivist {
  public:
   /// `scene` outlives it.

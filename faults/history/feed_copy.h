@@ -4,8 +4,8 @@
 
 namespace orrery::faults {
 
-/// A consumer that keeps a copy of one keyspace of a HistoryDrill, and begins again when the feed tells it to. Its copy
-/// and its cursor outlive its process.
+/// A change feed consumer that keeps a copy of one keyspace in a HistoryDrill, and starts over when the feed requires
+/// it. Its copy and its cursor outlive its process.
 class FeedCopy {
  public:
   /// `scene` outlives it.

@@ -14,7 +14,7 @@ namespace orrery::faults {
 namespace {
 
 constexpr uint64_t kOperatorActions = 7;
-/// Longer than the clocks of two machines differ, and than a witness waits between two glances.
+/// The downtime exceeds both the largest clock skew and the interval of HistoryWitness::Glance, which is 1 s.
 constexpr Duration kDowntime = milliseconds(1500);
 
 }  // namespace

@@ -13,11 +13,11 @@
 
 namespace orrery::faults {
 
-/// An operator who gives a cluster one history after another, under the same id: it is founded anew and restored, and
-/// its directories are copied and put back, and a store enters and leaves maintenance, in any order. A backup service
-/// and two consumers of feeds run on through all of that, and a tenant's keyspace is deleted and created again.
-/// Broken: "history-mixed", if anything that is copied or would be restored is not one moment of one history. Between
-/// events only.
+/// A scripted test phase in which an operator gives a cluster one timeline after another under the same id. In any
+/// order, the cluster is founded anew and restored, its directories are copied and put back, and a store enters and
+/// leaves maintenance. A backup service and two feed consumers keep running throughout, and a tenant's keyspace is
+/// deleted and created again. It reports "history-mixed" if anything that is copied or would be restored is not the
+/// state of one timeline at one point. Call it only between events.
 class HistoryDrill {
  public:
   /// The references outlive the drill, which outlives the world's processes. Requires: a placement driver.

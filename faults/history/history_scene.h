@@ -12,7 +12,7 @@
 
 namespace orrery::faults {
 
-/// What the clients of a HistoryDrill share. It outlives their processes, and every cluster.
+/// The state that the clients of a HistoryDrill share. It outlives their processes, and every cluster.
 struct HistoryScene {
   /// Of a single step of a client.
   static constexpr Duration kPatience = seconds(3);

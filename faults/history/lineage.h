@@ -11,9 +11,9 @@
 
 namespace orrery::faults {
 
-/// Judges whether keys are those of one moment of one history, without knowing which writes took effect or which were
-/// undone. Each write reads the key kHead, and sets it and one other key to a new number. The writes so form a tree,
-/// and kHead says what all other keys must hold. Nothing suspends.
+/// Checks that a set of keys is the state of one timeline at one point, without knowing which writes took effect or
+/// which were undone. Each write reads the key kHead, and sets it and one other key to a new number. The writes thus
+/// form a tree, and kHead says what all other keys must hold. Nothing suspends.
 class Lineage {
  public:
   using Keys = std::map<Bytes, Bytes>;

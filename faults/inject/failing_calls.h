@@ -11,11 +11,11 @@ class World;
 
 namespace orrery::faults {
 
-/// While it exists, some calls fail at each error site whose buggify site is active, with any of the site's errors.
-/// A failure hits the probe of the same name.
+/// While it exists, it makes some calls fail at each error site whose buggify site is active, with any of the site's
+/// errors. A failure hits the probe of the same name.
 ///
-/// The first calls of each kind fail with a probability of one in five, which falls to one in a hundred as they
-/// repeat. So a call that a run makes only a few times fails too, and retries soon succeed.
+/// The first calls of each kind fail with a probability of one in five, which falls to one in a hundred as they repeat.
+/// So a call that a run makes only a few times fails too, and retries soon succeed.
 class FailingCalls final : public ErrorInjector {
  public:
   /// `world` outlives this object.

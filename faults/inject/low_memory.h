@@ -6,8 +6,8 @@
 #include "faults/capsule/fault_entry.h"
 #include "faults/cluster/sim_cluster.h"
 
-/// The fault `low_memory`: a store measures `amount` percent of its limit as resident, and a client hoards as `how`
-/// says.
+/// Injects the fault `low_memory`. A store measures `amount` percent of its limit as resident, and a client tries to
+/// make it hold more memory, in the way that `how` selects.
 namespace orrery::faults {
 
 /// In bytes: the least that limits.memory_bytes may be.

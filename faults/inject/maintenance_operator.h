@@ -10,8 +10,8 @@ namespace orrery::faults {
 /// Sends one request that puts `store` in maintenance, or ends that. Suspends for at most two seconds.
 Status AskForMaintenance(ClientHost& host, StoreId store, bool on);
 
-/// The fault `maintenance`: one step of the manual's rolling restart, by the requests and rules that `orrery ctl store`
-/// uses. One store is in maintenance at a time.
+/// Injects the fault `maintenance`, which is one step of the manual's rolling restart, by the requests and rules that
+/// `orrery ctl store` uses. One store is in maintenance at a time.
 class MaintenanceOperator {
  public:
   /// Both outlive it. `stopped`: the faults have ended, so nothing more is stopped.

@@ -11,8 +11,8 @@ class World;
 
 namespace orrery::faults {
 
-/// While it exists, each tunable duration whose buggify site is active is 1, 2, 4 or 8 times its shortest value. Using
-/// a short value hits the probe of the same name.
+/// While it exists, it sets each tunable duration whose buggify site is active to 1, 2, 4 or 8 times its shortest
+/// value. Using a short value hits the probe of the same name.
 ///
 /// Durations return to their usual values for 400 ms of every 1.3 s of virtual time, so work that cannot finish within
 /// a short timeout is delayed but not prevented. A value depends only on the seed and the time.

@@ -13,8 +13,8 @@ class SimDisk;
 
 namespace orrery::faults {
 
-/// What must hold for the disks of encrypted stores: every file has a header, nothing behind it looks like plain text,
-/// no keystream is used twice on any disk, and a wrong key changes nothing.
+/// Checks the disks of encrypted stores: every file has a header, nothing behind it looks like plain text, no keystream
+/// is used twice on any disk, and a wrong key changes nothing.
 class CiphertextInvariant {
  public:
   using Report = std::function<void(std::string invariant, std::string words)>;

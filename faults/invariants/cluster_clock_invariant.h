@@ -10,8 +10,8 @@
 
 namespace orrery::faults {
 
-/// The cluster's time gets no further ahead than the wall clocks of a majority of its voters have ever been: those of
-/// the placement driver or, in a cluster without one, those of the only region. Pure.
+/// Checks that the cluster's time gets no further ahead than the wall clocks of a majority of its voters have ever
+/// been: those of the placement driver or, in a cluster without one, those of the only region. Pure.
 class ClusterClockInvariant {
  public:
   /// Stores 1 to `founders` are the first voters.

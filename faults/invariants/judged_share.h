@@ -6,7 +6,7 @@
 
 namespace orrery::faults {
 
-/// How often a liveness invariant was in force, and not excused by a fault.
+/// Counts how often a liveness invariant was checked, as opposed to being excused by a fault.
 struct JudgedShare {
   uint64_t judged = 0;
   uint64_t total = 0;

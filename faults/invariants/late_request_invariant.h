@@ -9,9 +9,9 @@
 
 namespace orrery::faults {
 
-/// "late-request": a request that a client sent to a paused store does not reach its service after a long pause, by any
-/// protocol. Raw requests stand for all, because only clients send them. For one boot of one store; times are the
-/// world's. Pure.
+/// Checks the invariant "late-request": a request that a client sent to a paused store does not reach its service after
+/// a long pause, by any protocol. Raw requests stand for all, because only clients send them. One object covers one
+/// boot of one store. Times are on the simulator's clock. Pure.
 class LateRequestInvariant {
  public:
   explicit LateRequestInvariant(Duration election_timeout)
@@ -36,7 +36,7 @@ class LateRequestInvariant {
   }
 
  private:
-  Duration noticed_;  ///< Longer pauses are, by docs/start/guarantees.md.
+  Duration noticed_;  ///< A store must detect any pause longer than this (docs/start/guarantees.md).
   std::optional<Duration> paused_since_;
   Duration seen_paused_{};
   Duration pause_{};  ///< The last one, which ended no earlier than `resumed_`.

@@ -10,12 +10,12 @@
 
 namespace orrery::faults {
 
-/// Holds what the replicas of one store call durable to the store's simulated disk, whichever way the writes took.
-/// RaftLaws counts quorums by these reports. Changes nothing.
+/// Checks that what the replicas of one store report as durable is durable on the store's simulated disk, by whichever
+/// path it was written. RaftLaws counts quorums by these reports. Changes nothing.
 ///
-///   durable-on-disk  when a replica calls an entry or a vote durable, the engine's log would survive a power loss up
-///                    to some point behind where it ended when the replica took that entry or vote
-///   merge-durable    when a merge takes effect anywhere, the same holds for every member's part in it
+///   durable-on-disk  when a replica reports an entry or a vote as durable, the engine's log would survive a power loss
+///                    up to a point beyond where it ended when the replica took that entry or vote
+///   merge-durable    when a merge takes effect anywhere, every member's part in it is durable in that sense
 class LogDurability {
  public:
   /// `disk` outlives it.

@@ -7,9 +7,9 @@
 
 namespace orrery::faults {
 
-/// "repair-keeps-majority": from the moment that a store in maintenance is allowed to stop until its maintenance ends,
-/// no other store leaves of its own accord if a region then has no majority without the two. A region whose voters have
-/// changed since the maintenance began is not judged. Pure.
+/// Checks the invariant "repair-keeps-majority": from the moment that a store in maintenance is allowed to stop until
+/// its maintenance ends, no other store leaves of its own accord if a region then has no majority without the two. A
+/// region whose voters have changed since the maintenance began is not checked. Pure.
 class MaintenanceInvariant {
  public:
   using Electorates = std::map<RegionId, Electorate>;

@@ -8,10 +8,11 @@
 
 namespace orrery::faults {
 
-/// "memory-limit": whatever its clients do, a store that has exhausted limits.memory_bytes stays within 120 % of it.
-/// Its size is what the fault `low_memory` made it measure, plus what it has really allocated since, whether or not
-/// anybody has told its account. Milder shortages are not judged, because the measured size does not follow the
-/// allocations. Changes nothing in the world, and judges nothing in builds that do not count the heap.
+/// Checks the invariant "memory-limit": whatever its clients do, a store that has exhausted limits.memory_bytes stays
+/// within 120 % of it. Its size is what the fault `low_memory` made it measure, plus what it has really allocated
+/// since, whether or not that was charged to its account. Milder shortages are not checked, because the measured size
+/// does not follow the allocations. Changes nothing in the world, and checks nothing in builds that do not count the
+/// heap.
 class MemoryInvariant {
  public:
   /// `cluster` outlives it, and is told of a violation.

@@ -17,7 +17,7 @@
 
 namespace orrery::faults {
 
-/// Judges each operation of a client by the faults that touched what it needed. Broken as "unavailable", of the kind
+/// Checks that client operations succeed unless a fault affected what they needed. The kinds of "unavailable" are:
 ///
 ///   timeout   it failed after it had waited for kPatience in all, not counting the time in which a fault kept its
 ///             regions from serving it, or one of its attempts waited for a faulty store
@@ -25,14 +25,14 @@ namespace orrery::faults {
 ///             each of them its regions had a healthy leader of a healthy quorum that the client could reach
 ///
 /// Elections, splits, merges and moves that no fault caused excuse nothing. The time begins anew when a client stalls,
-/// or waits for somebody else's transaction. Times are the world's. Pure.
+/// or waits for somebody else's transaction. Times are on the simulator's clock. Pure.
 class RequestInvariant {
  public:
   static constexpr Duration kPatience = seconds(3);
   /// Some workloads provoke failures, for example by giving a request little time.
   static constexpr uint32_t kFailuresMax = 32;
 
-  /// What an operation depends on.
+  /// The process, regions and stores that an operation depends on.
   struct Needs {
     NodeId process;
     std::set<RegionId> regions;

@@ -11,8 +11,8 @@
 
 namespace orrery::faults {
 
-/// For tests of the liveness invariants: three stores and a client. Store 1 leads; all is well until a test says
-/// otherwise.
+/// A test fixture for the liveness invariants, with three stores and a client. Store 1 leads, and everything is healthy
+/// until a test changes that.
 struct SightScene {
   static constexpr StoreId kOne{1};
   static constexpr StoreId kTwo{2};

@@ -8,9 +8,9 @@
 
 namespace orrery::faults {
 
-/// "slow-leader": 30 s into the fault `slow_store`, its store keeps no region that has other voters. It may win an
-/// election, or get a part of a split, but then hands that on as well. Only a run whose other faults are splits is
-/// judged, because any other may leave no better store. Changes nothing in the world.
+/// Checks the invariant "slow-leader": 30 s into the fault `slow_store`, its store leads no region that has other
+/// voters. It may win an election, or get a part of a split, but then hands that on as well. Only a run whose other
+/// faults are splits is checked, because any other may leave no better store. Changes nothing in the world.
 class SlowStoreInvariant {
  public:
   /// `cluster` outlives it, and is told of a violation.

@@ -5,9 +5,9 @@
 
 namespace orrery::faults {
 
-/// "snapshot-sent-once": however thin the link, a snapshot that is delivered was sent at most 1.1 times. Judged until
-/// the run has a fault that can lose a message or hold up the receiver, and only with a patience of seconds, of which
-/// the time before a repetition is a part. Changes nothing in the world.
+/// Checks the invariant "snapshot-sent-once": however slow the link, a delivered snapshot was sent at most 1.1 times.
+/// The check ends once the run has a fault that can lose a message or delay the receiver. It also needs a snapshot
+/// timeout of seconds, because the delay before a resend is a fraction of that timeout. Changes nothing in the world.
 class SnapshotCostInvariant {
  public:
   /// `cluster` outlives it, and is told of a violation.

@@ -12,7 +12,7 @@
 
 namespace orrery::faults {
 
-/// "1, 3", for the words of a violation.
+/// Formats ids as "1, 3", for the message of a violation.
 template <class Id>
 std::string Names(const std::set<Id>& ids) {
   std::string names;
@@ -20,11 +20,12 @@ std::string Names(const std::set<Id>& ids) {
   return names;
 }
 
-/// When each process, link and region was last under the effect of a fault. The liveness invariants take their excuses
-/// from here alone, so an excuse reaches only as far as the fault did, and ends with the repair. Times are the world's.
+/// Records when each process, link and region was last under the effect of a fault. The liveness invariants take their
+/// excuses from here alone, so an excuse reaches only as far as the fault did, and ends with the repair. Times are on
+/// the simulator's clock.
 class TroubleLog {
  public:
-  /// Since when something has been as it should be, and what was wrong before.
+  /// Records since when a process, link or region has been healthy, and what was wrong before.
   struct Spell {
     Duration since{};  ///< The last moment of trouble.
     Duration fell{};   ///< When that trouble began.

@@ -9,8 +9,8 @@
 
 namespace orrery::faults {
 
-/// Founds a cluster on blank machines while `ctl init` is interrupted and duplicated, and then hides disks, removes
-/// stores and restarts them one by one, while clients write and the network is partitioned.
+/// A scripted test phase that founds a cluster on blank machines while `ctl init` is interrupted and duplicated, and
+/// then hides disks, removes stores and restarts them one by one, while clients write and the network is partitioned.
 /// docs/internals/simulated-workloads.md lists the invariants. Everything is drawn from `random`. Between events only.
 class JoiningDrill {
  public:

@@ -21,8 +21,8 @@ class Store;
 
 namespace orrery::faults {
 
-/// Machines that each run `orrery store --join --rejoin` under a supervisor, and the invariants of joining
-/// (docs/internals/simulated-workloads.md).
+/// Simulates machines that each run `orrery store --join --rejoin` under a supervisor, and checks the invariants of
+/// joining (docs/internals/simulated-workloads.md).
 ///
 /// The simulated network routes by node id, and a machine learns its store's id only by joining. So a machine looks for
 /// its cluster on a client node of its own, and its disk is then moved to the node of the resulting id. Between events

@@ -4,7 +4,8 @@
 
 #include "runtime/base/status.h"
 
-/// The modules of this process. They are loaded by main() before any run, and never unloaded.
+/// Loads modules, which are shared libraries of users' workloads. They are loaded by main() before any run, and never
+/// unloaded.
 namespace orrery::faults {
 
 /// Loads the shared library at `path`, and adds its workloads to those that scenarios and capsules may name. Loading a

@@ -13,10 +13,11 @@
 
 namespace orrery::faults {
 
-/// A user's workload as one of the simulator's. Each operation is one call of its Run, with a seed of its own.
+/// Adapts a user's workload to the simulator's Workload interface. Each operation is one call of the user's Run, with a
+/// seed of its own.
 class ModuleWorkload final : public Workload {
  public:
-  /// What it needs to know of the run.
+  /// The facts about the run that a user's workload needs.
   struct Setting {
     std::string name;  ///< In traces and witnesses: "tickets0".
     ClusterId cluster;

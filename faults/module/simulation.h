@@ -18,8 +18,8 @@ namespace orrery::simulation {
 /// Of this interface. The simulator refuses a module that was built with another.
 inline constexpr uint32_t kInterfaceVersion = 1;
 
-/// What one call of a workload may use. It, its client, and that client's transactions and feeds are valid only during
-/// the call.
+/// Gives one call of a workload its client, time and randomness. It, its client, and that client's transactions and
+/// feeds are valid only during the call.
 class Step {
  public:
   virtual ~Step() = default;
@@ -42,8 +42,8 @@ class Step {
   virtual void Fail(std::string_view invariant, std::string_view evidence) = 0;
 };
 
-/// One object serves all clients of a run, so it can remember what they were told. A std::exception that leaves a call
-/// fails the run as the invariant "exception".
+/// The base class of a user's workload. One object serves all clients of a run, so it can remember their results. A
+/// std::exception that leaves a call fails the run as the invariant "exception".
 class Workload {
  public:
   using Step = simulation::Step;

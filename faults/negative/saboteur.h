@@ -12,7 +12,7 @@
 
 namespace orrery::faults {
 
-/// What makes a healthy cluster look faulty to its clients. Every function may be null, and none may suspend.
+/// Hooks that make a healthy cluster look faulty to its clients. Every function may be null, and none may suspend.
 struct Sabotage {
   /// Rewrites a request of the native protocol before it is sent.
   std::function<void(RpcMethod& method, Bytes& payload)> request;

@@ -13,7 +13,7 @@ struct Runtime;
 
 namespace orrery::faults {
 
-/// What the checks of one open engine share.
+/// The expected rows and the callbacks that the checks of one open engine share.
 struct EngineChecks {
   std::shared_ptr<WrittenRows> rows;
   ViolationSink report;

@@ -10,7 +10,7 @@
 namespace orrery::faults {
 
 /// Compares the answers of an engine with one state of the rows that were written to it, and reports "stored-row". An
-/// error is no wrong answer. It is a small value, and nothing in it suspends.
+/// error does not count as a wrong answer. It is a small value, and nothing in it suspends.
 class ReadCheck {
  public:
   enum class LogRows : uint8_t {

@@ -10,9 +10,10 @@ namespace orrery::sim {
 class SimDisk;
 }
 
-/// Finds stored things that belong to nothing, and that nobody would ever remove. Nothing suspends.
+/// Finds stored files and rows that have no owner, and that nothing would ever remove. Nothing suspends.
 namespace orrery::faults {
 
+/// The kind and description of one stored file or row that has no owner.
 struct Leftover {
   std::string kind;
   std::string words;

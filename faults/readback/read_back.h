@@ -30,7 +30,7 @@ class ReadBack final : public EngineWrapper {
   std::unique_ptr<Engine> Wrap(Runtime& runtime, const EngineOptions& options, std::unique_ptr<Engine> engine) override;
 
  private:
-  /// What is known of the data directory of one machine.
+  /// The identity and the expected rows of one machine's data directory.
   struct Directory {
     Incarnation incarnation;
     uint64_t put_backs = 0;

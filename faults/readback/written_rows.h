@@ -14,8 +14,8 @@
 
 namespace orrery::faults {
 
-/// What was written to the engine of one data directory, in plain maps, and which of it a crash may still take. It
-/// outlives the processes that write it. Nothing suspends, and its memory is charged to no node.
+/// A reference model of the rows written to one data directory's engine, including which of them a crash may still
+/// lose. It outlives the processes that write it. Nothing suspends, and its memory is charged to no node.
 class WrittenRows {
  public:
   /// Null stands for a row that is absent.
@@ -32,14 +32,14 @@ class WrittenRows {
     bool Covers(ColumnFamily family, ByteView key) const;
   };
 
-  /// Where a walk goes on. Without a key it begins at the edge of the family.
+  /// The position from which an iteration continues. Without a key it begins at the edge of the column family.
   struct Position {
     bool forward = true;
     std::optional<ByteView> key;
     bool includes_key = true;
   };
 
-  /// The rows as they were at one moment. Its results die with the next change. It must not outlive the rows.
+  /// A snapshot of the written rows. Its results are valid until the next change. It must not outlive the WrittenRows.
   class View {
    public:
     explicit View(const WrittenRows& rows) : rows_(rows), imports_(rows.imports_) {}

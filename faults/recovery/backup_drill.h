@@ -9,8 +9,9 @@
 
 namespace orrery::faults {
 
-/// An operator whose backups outlive the cluster: it is lost in the middle of a job, founded again under the same id,
-/// restored, and backed up by the same command as before, which finds that job's progress. Every function suspends.
+/// A scripted test phase in which backups outlive their cluster. The cluster is lost in the middle of a job, founded
+/// again under the same id, restored, and backed up by the same command as before, which finds that job's progress.
+/// Every function suspends.
 class BackupDrill {
  public:
   /// Backs up the keys of `ledger`, which outlives it.

@@ -10,15 +10,15 @@
 
 namespace orrery::faults {
 
-/// Of a store of a cluster that takes the place of one with this shape. It names no members of the placement driver.
+/// Returns the configuration of a store in a cluster that replaces one with this shape. It names no members of PD.
 StoreConfig ConfigAfterLoss(const ClusterShape& shape, StoreId store, ClusterId cluster, bool is_new);
 /// Both insist until `deadline`, and suspend. The `founders` run on empty disks, and get the old cluster's id.
 Status FoundAgain(ClientHost& host, const std::set<StoreId>& founders, Deadline deadline);
 Status FinalizeVersion(ClientHost& host, Deadline deadline);
 backup::Cluster BackupClusterOf(ClientHost& host, Duration patience);
 
-/// The processes of the cluster that a plan describes, on the machines of the survivors and on new ones, with a client
-/// and invariants of their own. Between events only.
+/// Runs the cluster that a recovery plan describes, on the machines of the survivors and on new ones, with a client and
+/// invariants of their own. Between events only.
 class RecoveredCluster {
  public:
   /// Adds the new machines and boots nothing. `old` outlives it; it outlives the world's processes.

@@ -16,7 +16,7 @@ namespace orrery::faults {
 class DiskCrashes;
 
 /// Ends a run with the loss of a majority instead of the liveness phase: stores fail for good while faults are in force
-/// and clients write, `orrery recover` runs on the disks of the others, with crashes, and the new cluster is judged.
+/// and clients write, `orrery recover` runs on the disks of the others, with crashes, and the new cluster is checked.
 /// docs/internals/simulated-workloads.md lists the invariants. Everything is drawn from `random`. Between events only.
 class RecoveryDrill {
  public:

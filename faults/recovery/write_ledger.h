@@ -10,7 +10,7 @@
 
 namespace orrery::faults {
 
-/// Writes numbered values to raw and transactional keys, remembers what became of each write, and judges what a
+/// Writes numbered values to raw and transactional keys, remembers what became of each write, and checks what a
 /// recovered cluster returns. Each key has one writer. Functions that take a ClientHost suspend.
 class WriteLedger {
  public:

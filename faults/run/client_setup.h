@@ -9,7 +9,7 @@
 #include "runtime/address_book.h"
 #include "workloads/workload.h"
 
-/// What a workload's client starts with. Nothing here suspends.
+/// Prepares the workloads, address books and operations with which clients start. Nothing here suspends.
 namespace orrery::faults {
 
 /// The workloads of `plan`, ready to run on `cluster`, which outlives their use. Requires: their names and options are

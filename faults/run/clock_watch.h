@@ -30,7 +30,7 @@ class ClockWatch {
       if (const Node* node = cluster.world().NodeOf(NodeIdOf(store))) store_times_ms_.push_back(KnownTimeMs(*node));
     }
     cluster_time_.Note(store_times_ms_);
-    // A store of release 00001bd cannot be asked for its clock.
+    // A store of release 0.1.0 cannot be asked for its clock.
     if (shape_.mixed_releases) return;
     if (!shape_.placement) NoteStaticVoters(cluster);
     const Duration now = cluster.world().Now();

@@ -6,7 +6,7 @@
 
 namespace orrery::faults {
 
-/// What went wrong in a run. The fields become those of its SimulationReport.
+/// The description of a failed run. The fields become those of its SimulationReport.
 struct Failure {
   sim::ExitCode code = sim::ExitCode::kSafety;
   std::string outcome;

@@ -9,9 +9,9 @@
 
 namespace orrery::faults {
 
-/// The invariant "regions-unsettled", for a healed cluster with a placement driver. The regions come to cover all keys,
-/// each with the configured number of replicas. Some runs with a spare store also drain a store, which must end empty.
-/// The caller runs the world.
+/// Checks the invariant "regions-unsettled" in a healed cluster with a placement driver. The regions must eventually
+/// cover all keys, each with the configured number of replicas. Some runs with a spare store also drain a store, which
+/// must end empty. The caller runs the world.
 class FinalDrain {
  public:
   /// How long placement may take, in simulated time.

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-/// What a report adds to the witness of a failure. Call them between events, once the run has ended.
+/// Collects further evidence for the report of a failure. Call these functions between events, once the run has ended.
 namespace orrery::faults {
 
 class SimCluster;

@@ -9,7 +9,8 @@
 
 namespace orrery::faults {
 
-/// Whether all that a client has counted between the two was refused with a cause, or skipped.
+/// Returns true if a client counted some operations between `before` and `after`, and all were skipped or refused with
+/// a cause.
 inline bool WasOnlyDeclined(const WorkloadStats& before, const WorkloadStats& after) {
   return after.refused + after.skipped > before.refused + before.skipped &&
          after.total() - after.refused == before.total() - before.refused;

@@ -13,7 +13,7 @@
 
 namespace orrery::faults {
 
-/// Why a cluster is not at rest. Both are empty if it is.
+/// The reason why a cluster is not at rest. Both fields are empty if it is at rest.
 struct RestComplaint {
   std::string symptom;
   std::string words;

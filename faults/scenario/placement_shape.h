@@ -8,12 +8,11 @@
 
 namespace orrery::faults {
 
-/// The founders of a simulated cluster are the members of one Raft group, so they are at most nine. Further stores are
-/// its spares, on which a placement driver puts replicas as on any other.
+/// The most spare stores in a simulated cluster. Its founders are the members of one Raft group, so they are at most
+/// nine. Further stores are its spares, on which a placement driver puts replicas as on any other.
 inline constexpr uint32_t kSparesMax = 200;
 
-/// How the placement driver of a simulated cluster is configured. Capsules that name none of it were recorded with the
-/// defaults.
+/// The PD settings of a simulated cluster. Capsules that name none of them were recorded with the defaults.
 struct PlacementShape {
   uint32_t replicas = 3;                 ///< 1 to 9; never more than the founding stores count.
   Duration versions_kept = seconds(12);  ///< The retention. 1 s to 1 h.

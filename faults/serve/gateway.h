@@ -13,8 +13,8 @@
 
 namespace orrery::faults {
 
-/// The program's machine in the simulated world: one simulated stream for each real connection, so that partitions
-/// and crashes reach the program. Node code; it never crashes.
+/// Represents the user's program in the simulated world. It opens one simulated stream for each real connection, so
+/// that partitions and crashes reach the program. Node code; it never crashes.
 class Gateway final : public Node {
  public:
   /// `addresses` are the simulated ones of the endpoints. Output is appended to `output`, which outlives the node.

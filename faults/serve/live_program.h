@@ -13,8 +13,9 @@
 
 namespace orrery::faults {
 
-/// Real clients in real time. Starts the command at the first tick and records all input before it is injected. Ends
-/// with the command, on SIGINT, SIGTERM or SIGHUP, or when the recording cannot be written.
+/// A Program that serves real clients in real time. It starts the command at the first tick and records all input
+/// before it is injected. It ends with the command, on SIGINT, SIGTERM or SIGHUP, or when the recording cannot be
+/// written.
 class LiveProgram final : public Program {
  public:
   /// Without a `command`, the first tick prints `environment` instead. `recording` outlives the program.

@@ -34,6 +34,7 @@ struct ServeEnding {
   bool operator==(const ServeEnding&) const = default;
 };
 
+/// The input that the program sent in one tick.
 struct RecordedTick {
   uint64_t tick = 0;
   std::vector<ProgramInput> input;
@@ -59,7 +60,7 @@ Result<ServeRecording> ParseServeRecording(ByteView content, const std::string& 
 /// Whether the file begins like a recording of any format version, however early it is cut. False if it is unreadable.
 bool IsServeRecording(const std::string& path);
 
-/// An open recording. Parts are written at once, so that a crash does not lose the input that caused it.
+/// Writes a recording. Parts are written immediately, so that a crash does not lose the input that caused it.
 class RecordingWriter {
  public:
   /// Creates or empties the file, which only its owner may read. kConflict if another process is writing it; else

@@ -10,7 +10,7 @@
 
 namespace orrery::faults {
 
-/// One port of one store.
+/// The port at which one simulated store serves one protocol to the user's program.
 struct ServeEndpoint {
   StoreId store;
   std::string_view protocol;  ///< A key of StoreConfig::doors.

@@ -22,7 +22,7 @@ SimulationReport RunServed(const ServePlan& plan, Program& program, SimulationOp
 /// A served run's report for people. Ends with a line break.
 std::string ServedReportText(const SimulationReport& report);
 
-/// Repeats a recording's input.
+/// A Program that replays the input of a recording.
 class RecordedProgram final : public Program {
  public:
   /// `recording` outlives it.

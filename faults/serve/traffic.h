@@ -11,7 +11,7 @@ namespace orrery::faults {
 /// The program and the cluster exchange traffic once in this much virtual time.
 constexpr Duration kServeTick = microseconds(250);
 
-/// What the program did on one of its connections, which are numbered from 1.
+/// One action of the user's program on one of its connections, which are numbered from 1.
 struct ProgramInput {
   /// The numbers are stored in recordings.
   enum class Kind : uint8_t {
@@ -29,7 +29,7 @@ struct ProgramInput {
   bool operator==(const ProgramInput&) const = default;
 };
 
-/// What the cluster did on a connection.
+/// One action of the cluster on a connection of the user's program.
 struct ClusterOutput {
   enum class Kind : uint8_t {
     kBytes,

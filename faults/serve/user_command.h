@@ -10,8 +10,8 @@
 
 namespace orrery::faults {
 
-/// The process of the user's command. It shares this one's terminal, standard streams and process group.
-/// This process adopts the command's orphans, and must not wait for children of its own.
+/// Starts and stops the process of the user's command. It shares this one's terminal, standard streams and process
+/// group. This process adopts the command's orphans, and must not wait for children of its own.
 class UserCommand {
  public:
   UserCommand() = default;

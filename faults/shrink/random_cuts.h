@@ -11,6 +11,7 @@ namespace orrery::faults {
 /// The stages of a SeedSearch, in order. A stage also uses the cuts of the stages before it.
 enum class CutStage { kWorkloads, kScenario, kEntries };
 
+/// The parameters of one application of a RandomCut.
 struct CutRequest {
   double keep = 0;           ///< The share to keep, from 0 to below 1.
   Random random;             ///< Selects what is kept.

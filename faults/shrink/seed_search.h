@@ -36,14 +36,14 @@ class SeedSearch {
   std::optional<Found> Next(const Capsule& best);
 
  private:
-  /// Recent tries and successes.
+  /// Counts recent attempts and successes, to estimate a success rate.
   struct Record {
     double tries = 0;
     double wins = 0;
 
     double rate() const { return (wins + 1) / (tries + 2); }
   };
-  /// A cut and how much it keeps.
+  /// A RandomCut, the share of the capsule that it keeps, and its success so far.
   struct Move {
     const RandomCut* cut = nullptr;
     double keep = 0;

@@ -25,14 +25,14 @@ struct Led;
 }
 }  // namespace orrery
 
-/// Shows the state of each component of a store to StateRules. The sources are compiled without access control, so that
-/// node code needs no accessors for them. They only read memory, and call nothing that reads the disk or touches a
+/// Checks the state of each component of a store with StateRules. The sources are compiled without access control, so
+/// that node code needs no accessors for them. They only read memory, and call nothing that reads the disk or touches a
 /// cache: that would change the run. Between events only. Internal to StateChecker.
 namespace orrery::faults {
 
 class PromiseLedger;
 
-/// What the checks remember of the whole cluster.
+/// The state that the checks keep about the whole cluster between events.
 struct ClusterHistory {
   /// The largest values that any replica of the placement driver has applied.
   struct Logged {
@@ -77,7 +77,7 @@ struct ClusterHistory {
   StoreId driver;  ///< The last one that was seen to lead the placement driver.
 };
 
-/// What the checks remember of one process, from its start.
+/// The state that the checks keep about one process, since it started.
 struct ProcessHistory {
   struct Leadership {
     std::weak_ptr<const txn::Led> led;
@@ -106,7 +106,7 @@ struct ProcessHistory {
   uint64_t policy_revision = 0;
 };
 
-/// One store under inspection.
+/// The context for checking one store: its components, the rules, and what earlier checks have recorded.
 struct Inspection {
   StoreId store;
   NodeLayers layers;

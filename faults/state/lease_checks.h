@@ -9,7 +9,7 @@ namespace orrery::faults {
 
 struct Inspection;
 
-/// Compares the deadlines of etcd's leases in one process with the leases in its log. It looks whenever the leader has
+/// Compares the deadlines of etcd's leases in one process with the leases in its log. It checks whenever the leader has
 /// no batch of requests in progress. Internal to StateChecker.
 class EtcdLeaseWatch {
  public:

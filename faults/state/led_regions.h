@@ -7,6 +7,7 @@
 
 namespace orrery::faults {
 
+/// A data region that a store leads, with whether it is awake and has a change index.
 struct LedRegion {
   const Region* region = nullptr;  ///< Valid until the store runs again.
   bool is_awake = false;           ///< False too where the store's options never let a region sleep.

@@ -13,14 +13,14 @@
 
 namespace orrery::faults {
 
-/// When a state was reached, in an order that all stores agree on: a region's version and log index, say.
+/// The position of a state in an order that all stores agree on, such as a region's version and log index.
 struct StatePosition {
   uint64_t epoch = 0;
   uint64_t step = 0;
   friend auto operator<=>(const StatePosition&, const StatePosition&) = default;
 };
 
-/// A value, and where it was seen.
+/// A value, and the position at which it was observed.
 struct StateMark {
   StatePosition position;
   uint64_t value = 0;
@@ -30,14 +30,14 @@ struct StateMark {
 /// For each key, the latest mark of one monotonic value.
 using Watermarks = KeyRangeMap<StateMark>;
 
-/// What a value that follows another has yet to reach.
+/// The target that a lagging value has yet to reach, and since when.
 struct StateLag {
   uint64_t target = 0;
   Duration since{};  ///< The world's time.
 };
 
-/// The six kinds of checks of state (docs/simulate/state-checks.md). `item` names the state, and becomes the kind of
-/// the violation. Nothing suspends.
+/// Implements the six kinds of state checks (docs/simulate/state-checks.md). `item` names the state, and becomes the
+/// kind of the violation. Nothing suspends.
 class StateRules {
  public:
   /// Far longer than any interval at which a store polls, or the notice that clients get of a safe point.

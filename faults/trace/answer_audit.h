@@ -62,7 +62,7 @@ class AnswerAudit {
   void OnChanges(const Arrival& arrival, const VersionAudit::Changes& changes);
 
  private:
-  /// All that has ever been true of one transaction's lock on one key.
+  /// The accumulated history of one transaction's lock on one key.
   struct LockHistory {
     bool was_prewritten = false;
     bool may_end_without_record = false;

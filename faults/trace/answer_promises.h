@@ -11,7 +11,8 @@ class Message;
 
 namespace orrery::faults {
 
-/// Where the promises go that the answers of one store make. The references outlive every AnswerJudge.
+/// The audit and the ledger that receive the promises in one store's answers. The references must outlive every
+/// AnswerJudge.
 struct PromiseSinks {
   StoreId store;
   AnswerAudit& answers;

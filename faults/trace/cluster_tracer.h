@@ -13,9 +13,9 @@ namespace orrery::faults {
 
 class PromiseLedger;
 
-/// Follows what a world's stores are asked, answer and apply. Checks it (VersionAudit, AnswerAudit, RowTracer,
-/// LateRequestInvariant), and writes it to the trace if the world has one (docs/simulate/explain.md). It makes no
-/// event, so the fingerprint is the same with and without it.
+/// Observes the requests, answers and applied commands of a world's stores. Checks them (VersionAudit, AnswerAudit,
+/// RowTracer, LateRequestInvariant), and writes them to the trace if the world has one (docs/simulate/explain.md). It
+/// makes no event, so the fingerprint is the same with and without it.
 class ClusterTracer {
  public:
   /// `world` outlives it. `report` gets the anomalies.

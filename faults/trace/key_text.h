@@ -4,7 +4,7 @@
 
 #include "runtime/base/bytes.h"
 
-/// How traces write keys and values. Any bytes are accepted; the results are printable ASCII.
+/// Formats keys and values for traces. Any bytes are accepted; the results are printable ASCII.
 namespace orrery::faults {
 
 /// `key "account/000007"`, and ` keyspace_id=5` outside the default keyspace. `row_key` is as in api/keys.h.

@@ -25,7 +25,8 @@ class PromiseLedger {
 
   // ---- Reads: whoever chooses commit timestamps must know of every read that was answered. ----
 
-  /// The store that has to take note of a read. With a `region`, that holds only while it leads this `term`.
+  /// The store that must remember a read. If `region` is valid, it must do so only while it leads that region in
+  /// `term`.
   struct ReadKeeper {
     StoreId store;
     RegionId region = {};

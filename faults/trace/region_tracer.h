@@ -7,7 +7,7 @@
 
 namespace orrery::faults {
 
-/// "[start, raw:a) epoch 2.1, voters node1(peer 1) node2(peer 2)".
+/// Describes a region, such as "[start, raw:a) epoch 2.1, voters node1(peer 1) node2(peer 2)".
 std::string RegionShapeText(const Region& region);
 
 /// Turns what replicas report of their regions into the lines "region", "split" and "merge": each change once, when

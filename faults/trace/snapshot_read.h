@@ -12,8 +12,8 @@ class Message;
 
 namespace orrery::faults {
 
-/// What a get, batch get or scan of transactional data claims of its snapshot. Nothing for other requests, for refused
-/// ones, and for those that read the newest data or ignore locks.
+/// Returns what a get, batch get or scan of transactional data claims about its snapshot. It is nullopt for other
+/// requests, for refused ones, and for those that read the newest data or ignore locks.
 std::optional<VersionAudit::Read> SnapshotReadOf(std::string_view method, const google::protobuf::Message& request,
                                                  const google::protobuf::Message& response,
                                                  const RegionTracer& regions);

@@ -6,7 +6,7 @@
 
 namespace orrery::faults {
 
-/// Writes one line of the trace for the store whose turn it is. Does not suspend.
+/// Writes one line of the trace for the store that is running now. Does not suspend.
 using TraceWriter = std::function<void(std::string_view kind, const std::string& text)>;
 
 /// Fails the run, as ClusterOracle::Break. Does not suspend.

@@ -81,7 +81,7 @@ class VersionAudit {
   };
   void OnRead(const Read& read);
 
-  /// A store's word that these are all changes of [begin, end) in (from, to], and that there will be no others.
+  /// A store's claim that these are all changes of the keys in `range` in (from, to], and that there will be no others.
   struct Changes {
     std::pair<Bytes, Bytes> range;
     Timestamp from;
