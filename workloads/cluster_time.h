@@ -7,12 +7,12 @@
 
 namespace orrery {
 
-/// Bounds on the time by which stores expire values, in milliseconds since 1970. Every store has its own: the newest
-/// time that it has learned from the placement driver, or read from its wall clock. Clock steps, partitions, pauses and
-/// restarts therefore widen the bounds by as much as they separate the stores, and no further.
+/// Tracks bounds on the time by which stores expire values, in milliseconds since 1970. Every store has its own time:
+/// the newest that it has learned from the placement driver, or read from its wall clock. Clock steps, partitions,
+/// pauses and restarts therefore widen the bounds by as much as they separate the stores, and no further.
 class ClusterTime {
  public:
-  /// The lower bounds of one moment.
+  /// The lower bounds on the stores' times at one point of the run.
   struct Mark {
     uint64_t slowest_ms = 0;
     uint64_t slowest_known_ms = 0;

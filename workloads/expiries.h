@@ -11,8 +11,8 @@
 
 namespace orrery {
 
-/// Judges when register values with a TTL disappear. A TTL counts from the time that the leader knows, rounded up to a
-/// whole second.
+/// Checks that register values with a TTL disappear at the right time. A TTL counts from the time that the leader
+/// knows, rounded up to a whole second.
 ///
 /// Too early: the history allows a value to turn into nil only once some store has reached its earliest expiry, so the
 /// linearizability check finds an earlier loss. Too late: no operation may see a value if every store was past its

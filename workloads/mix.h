@@ -8,7 +8,8 @@
 
 namespace orrery {
 
-/// An operation on one of `keys` keys whose `detail` is a seed. A kind is as likely as it is frequent in `mix`.
+/// Draws an operation on one of `keys` keys, with a seed as its `detail`. Each kind is drawn in proportion to its
+/// frequency in `mix`.
 inline Operation DrawSeededOperation(std::span<const OperationKind> mix, uint64_t keys, Random& random) {
   Operation operation{.kind = mix[random.Below(mix.size())]};
   operation.key = random.Below(keys);

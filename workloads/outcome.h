@@ -10,7 +10,7 @@ namespace orrery {
 
 struct WorkloadClient;
 
-/// What became of the operations so far. Only OutcomeTally counts. The final reads are left out.
+/// The counts of a workload's operations by outcome, without the final reads. Only OutcomeTally updates them.
 struct WorkloadStats {
   uint64_t acknowledged = 0;
   uint64_t failed = 0;   ///< Certainly without effect.
@@ -71,7 +71,7 @@ class OperationOutcome {
   Status status_;
 };
 
-/// The one place where the outcomes of a workload's operations are counted. Nothing here suspends.
+/// Counts the outcomes of a workload's operations. No other code may count them. Nothing here suspends.
 class OutcomeTally {
  public:
   /// Counts one operation for the workload and for `client`.

@@ -16,11 +16,12 @@
 
 namespace orrery {
 
-/// Client 0 is root; client N is tenant N, and tries raw, transactional, Redis and administrative requests inside and
-/// outside of its grants. Root revokes and returns leases, leaves transactions unfinished, and reads what was written.
-/// All ask for the cluster page, which must refuse tenants and show root only regions that have existed.
-/// With four clients or more, the last one only keeps streams open while its rights are revoked (RevocationRounds).
-/// The cluster requires authentication and has the users of CreateTenants; each client has a process of its own.
+/// A workload that tests access control. Client 0 is root; client N is tenant N, and tries raw, transactional, Redis
+/// and administrative requests inside and outside of its grants. Root revokes and returns leases, leaves transactions
+/// unfinished, and reads what was written. All request the cluster page, which must refuse tenants and show root only
+/// regions that have existed. With four clients or more, the last one only keeps streams open while its rights are
+/// revoked (RevocationRounds). The cluster requires authentication and has the users of CreateTenants; each client has
+/// a process of its own.
 class AccessWorkload final : public AdminWorkload {
  public:
   static constexpr std::string_view kName = "access";
@@ -54,12 +55,12 @@ class AccessWorkload final : public AdminWorkload {
     std::set<StoreId> granted_at;  ///< They have acknowledged a grant since the last revocation was sent.
     bool may_be_revoked = false;   ///< A revocation was sent since the last acknowledged grant.
   };
-  /// A transaction of root that will never commit.
+  /// A transaction that root has begun and will never commit.
   struct Unfinished {
     Timestamp start;
     Bytes secondary;
   };
-  /// What a tenant aims one operation at.
+  /// The area and key that a tenant's operation addresses.
   struct Target {
     TenantArea area;
     Bytes prefix;

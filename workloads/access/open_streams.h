@@ -9,7 +9,7 @@
 #include "api/timestamp.h"
 #include "workloads/workload.h"
 
-/// The streams and subscriptions by which a client can learn of writes, in every protocol.
+/// Opens the streams and subscriptions through which a client can learn of writes, in every protocol.
 namespace orrery {
 
 /// All keys and channels that are followed begin with it.
@@ -19,7 +19,7 @@ inline constexpr char kStreamedList[] = "streams/list";
 inline constexpr char kStreamedLog[] = "streams/log";
 inline constexpr char kStreamedKeyspace[] = "access-streams";
 
-/// One stream of one client, which is never opened again. Destroying it closes it.
+/// A stream or subscription of one client, in any protocol. It is opened only once, and destroying it closes it.
 class OpenStream {
  public:
   virtual ~OpenStream() = default;
@@ -39,6 +39,7 @@ enum class StreamDue : uint8_t {
   kCheckpoint,  ///< Once the checkpoint has passed the commit.
 };
 
+/// An OpenStream, with its name for reports and the rules for what it must deliver.
 struct NamedStream {
   std::string name;
   std::unique_ptr<OpenStream> stream;
@@ -46,6 +47,7 @@ struct NamedStream {
   bool is_for_administrators = false;
 };
 
+/// The Redis addresses and the login with which MakeStreams opens its streams.
 struct StreamTargets {
   std::vector<std::string> redis_addresses;  ///< Of all stores.
   std::string monitored_address;             ///< The one at which Redis commands are sent.

@@ -19,7 +19,7 @@ namespace orrery {
 /// what is due, while any other must deliver nothing. Such a violation is a kCorruption. Shared by both clients.
 class RevocationRounds {
  public:
-  /// One operation of either client.
+  /// The context of one operation of root or of the listener.
   struct Turn {
     WorkloadClient& client;
     AbortAudit& audit;
@@ -44,7 +44,7 @@ class RevocationRounds {
   enum class Phase : uint8_t { kGranting, kGranted, kRevoking, kRevoked };
   enum class Revocation : uint8_t { kUser, kRoleOfUser, kRole, kGrants, kPassword, kKeyspace };
 
-  /// A stream that is open.
+  /// The state of one stream that the listener has open.
   struct Reader {
     std::string name;
     StreamDue due = StreamDue::kNever;

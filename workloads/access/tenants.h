@@ -9,7 +9,8 @@
 /// The users of the access workload and what they may do. Tenants are numbered from 1. Nothing here suspends.
 namespace orrery {
 
-/// A key prefix, the same for raw, transactional and Redis keys and for channels.
+/// The key prefixes on which a tenant has different rights. They apply to raw, transactional and Redis keys, and to
+/// channels.
 enum class TenantArea : uint8_t {
   kOwn,       ///< Read and write.
   kNeighbor,  ///< Another tenant's own: nothing.

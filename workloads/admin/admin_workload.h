@@ -10,9 +10,9 @@
 
 namespace orrery {
 
-/// Base of the workloads that compare administrative answers with a ClusterObserver, as the answers arrive. An
-/// operation's `detail` is the seed of all its choices. One without an answer counts as failed: no invariant depends on
-/// whether it took effect.
+/// The base class of the workloads that compare administrative answers with a ClusterObserver, as the answers arrive.
+/// An operation's `detail` is the seed of all its choices. An operation without an answer counts as failed, because no
+/// invariant depends on whether it took effect.
 class AdminWorkload : public Workload {
  public:
   /// `invariant` is the name under which violations are reported.
@@ -26,7 +26,7 @@ class AdminWorkload : public Workload {
   LawReport JudgeOperations() final;
 
  protected:
-  /// One operation in progress.
+  /// The context of one operation in progress.
   struct Step {
     WorkloadClient& client;
     const ClusterObserver& cluster;

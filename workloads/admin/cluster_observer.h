@@ -10,7 +10,8 @@
 
 namespace orrery {
 
-/// The true state of a simulated cluster, which answers are compared with. Nothing here suspends or affects the run.
+/// Shows workloads the true state of a simulated cluster, with which they compare answers. Nothing here suspends or
+/// affects the run.
 class ClusterObserver {
  public:
   struct Store {
@@ -19,7 +20,7 @@ class ClusterObserver {
     std::string pd_grpc_address;  ///< Of its pdpb.PD service; empty without gRPC and for other stores than founders.
     std::map<std::string, std::string> labels;
   };
-  /// What never changes during a run.
+  /// The cluster's settings that never change during a run.
   struct Configuration {
     uint32_t replicas = 0;
     bool finalized = false;  ///< It has had the current cluster version since before the first operation.

@@ -44,13 +44,13 @@ class KeyLimitWorkload final : public AdminWorkload {
 
     bool MustBeAt(StoreId store, const ClusterObserver& cluster) const;
   };
-  /// The numbers of the values of one burst, by outcome.
+  /// The value numbers that one burst of writes has sent, grouped by outcome.
   struct Burst {
     std::set<uint64_t> accepted;
     std::set<uint64_t> refused;
     std::set<uint64_t> unanswered;
   };
-  /// A store has acknowledged a limit, and then its removal.
+  /// Records that a store has acknowledged a limit, and then its removal.
   struct Removal {
     StoreId store;
     Bytes row_key;

@@ -6,8 +6,9 @@
 
 namespace orrery {
 
-/// Tells whether a copy of some requests, or an earlier attempt at one, may still take effect after the answer. A check
-/// that something stays gone holds only while none may. Requires: `client.observer`. Nothing here suspends.
+/// Tracks whether a duplicate of some requests, or an earlier attempt at one, may still take effect after the answer. A
+/// check that something stays gone holds only while that is impossible. Requires: `client.observer`. Nothing here
+/// suspends.
 class LateCopies {
  public:
   /// Before the first of the requests.

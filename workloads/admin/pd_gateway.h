@@ -10,7 +10,7 @@
 
 namespace orrery {
 
-/// One gRPC call at one member, which is never repeated. Destroying it ends the call.
+/// One streaming gRPC call to one member of PD. It is never retried, and destroying it ends the call.
 class PdStream {
  public:
   virtual ~PdStream() = default;
@@ -22,8 +22,7 @@ class PdStream {
   virtual Result<Bytes> Receive(Deadline deadline) = 0;
 };
 
-/// The placement driver's gRPC and HTTP endpoints for one API version, as one client process sees them. Fibers may
-/// share one.
+/// A client process's access to PD's gRPC and HTTP endpoints for one API version. Fibers may share one.
 class PdGateway {
  public:
   struct Reply {

@@ -30,7 +30,7 @@ class RoutingWorkload final : public AdminWorkload {
   Status CheckFinalState(Step& step) override;
 
  private:
-  /// The state at the start of a request, and who answered it.
+  /// The cluster's state when a lookup was sent, and the member that answered it.
   struct Lookup {
     Step& step;
     RegionAudit::Time sent = 0;

@@ -10,7 +10,8 @@
 
 namespace orrery {
 
-/// Client 0 changes two of the placement driver's settings together, to a new number each time; all clients read them.
+/// A workload in which client 0 sets two of PD's settings together, to a new number each time, and all clients read
+/// them.
 class SettingsWorkload final : public AdminWorkload {
  public:
   static constexpr std::string_view kName = "settings";

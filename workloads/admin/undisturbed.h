@@ -6,8 +6,8 @@
 
 namespace orrery {
 
-/// Tells whether anything since its construction may have made a request fail that is tried only once, or whose
-/// failure nobody reports. Requires: `client.observer`. Nothing here suspends.
+/// Tracks whether anything has happened since its construction that could fail a request which is tried only once, or
+/// whose failure nobody reports. Requires: `client.observer`. Nothing here suspends.
 class Undisturbed {
  public:
   /// `client` outlives it.

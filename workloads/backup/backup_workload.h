@@ -10,9 +10,9 @@
 
 namespace orrery {
 
-/// Client 0 is an operator: it backs up the workload's keys, in full or incrementally, and restores each backup into
-/// an unused keyspace. Its jobs are interrupted, resumed and aborted. The other clients write raw and transactional
-/// keys, and read and write the keyspace that is being restored.
+/// A workload that tests backup and restore. Client 0 is an operator: it backs up the workload's keys, in full or
+/// incrementally, and restores each backup into an unused keyspace. Its jobs are interrupted, resumed and aborted. The
+/// other clients write raw and transactional keys, and read and write the keyspace that is being restored.
 class BackupWorkload final : public LedgerWorkload {
  public:
   static constexpr std::string_view kName = "backup";
@@ -35,7 +35,7 @@ class BackupWorkload final : public LedgerWorkload {
  private:
   static constexpr ByteView kLaterValue = "written by a client";
 
-  /// Values by key.
+  /// The raw and transactional contents of a keyspace.
   struct Contents {
     std::map<Bytes, Bytes> raw;
     std::map<Bytes, Bytes> transactional;

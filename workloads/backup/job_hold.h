@@ -7,7 +7,7 @@
 
 namespace orrery {
 
-/// What a backup or a follower has promised about its hold on the safe point.
+/// The conditions that the hold of a backup or a change follower on the GC safe point must satisfy.
 struct JobHold {
   std::string name;
   Timestamp earliest = {};      ///< The job needs no older versions.

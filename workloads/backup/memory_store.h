@@ -8,7 +8,7 @@
 
 namespace orrery {
 
-/// An object store in memory whose writes fail now and then, with or without their effect. For one thread.
+/// An in-memory object store whose writes sometimes fail, with or without taking effect. Use it from one thread.
 class MemoryObjectStore final : public backup::ObjectStore {
  public:
   /// From now on each Put fails with `probability`, as kUnavailable.

@@ -7,7 +7,7 @@
 
 namespace orrery {
 
-/// The rows of a keyspace's raw and transactional keys that begin with `prefix`, as the scope of a backup.
+/// Returns the rows of a keyspace's raw and transactional keys that begin with `prefix`, as the scope of a backup.
 /// Requires: `prefix` is not empty, and does not end in 0xff.
 inline std::vector<KeySpan> ScopeOfPrefix(Keyspace keyspace, ByteView prefix) {
   std::vector<KeySpan> scope;

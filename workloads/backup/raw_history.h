@@ -9,8 +9,8 @@
 
 namespace orrery {
 
-/// Raw writes, placed in time by timestamps that their client took before and after them. Each key has one client,
-/// which writes it one request after the other. Nothing here suspends.
+/// Records raw writes with the timestamps that their client took before and after them, and checks backups against
+/// them. Each key has one client, which writes it one request at a time. Nothing here suspends.
 class RawHistory {
  public:
   /// Empty: the key is absent.

@@ -7,8 +7,8 @@
 
 namespace orrery::check {
 
-/// The balances that a bank's transfers wrote, which its history does not hold. They point a witness to the accounts
-/// at fault; no verdict depends on them. Nothing suspends.
+/// Records the balances that a bank's transfers wrote, which its history does not hold. They help a failure report name
+/// the wrong accounts; no verdict depends on them. Nothing suspends.
 class BalanceWrites {
  public:
   /// Transfer `op` is about to write `balance`, whether or not it will commit.

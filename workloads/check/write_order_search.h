@@ -18,12 +18,14 @@ struct UnorderedWrites {
   std::vector<Version> versions;
 };
 
+/// The isolation level and the search budget for SearchWriteOrders.
 struct WriteOrderRequest {
   /// True: snapshot isolation, where a transaction reads at its start and writes at its commit. False: serializability.
   bool snapshots = false;
   uint64_t steps_max = 0;  ///< Nodes and edges that the search may visit.
 };
 
+/// The verdict of SearchWriteOrders, with its evidence.
 struct WriteOrderAnswer {
   Verdict verdict = Verdict::kHolds;
   std::string words;         ///< kBroken: why no order fits. kUndecided: what stayed open.

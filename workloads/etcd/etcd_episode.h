@@ -13,11 +13,11 @@
 
 namespace orrery {
 
-/// One short sequence of generated etcd requests with ordinary and boundary values, on keys and leases that nothing
-/// else uses. Each response is compared with EtcdModel, on all keys as of the revision before it.
+/// Runs one short sequence of generated etcd requests with ordinary and boundary values, on keys and leases that
+/// nothing else uses. Each response is compared with EtcdModel, on all keys as of the revision before it.
 class EtcdEpisode {
  public:
-  /// How it reaches the cluster.
+  /// The functions through which an episode reaches the cluster.
   struct Access {
     /// Sends a request once, and returns the revision of its response. Suspends. Errors as of PdStream::Receive.
     std::function<Result<int64_t>(const char* method, const google::protobuf::Message& request,

@@ -12,9 +12,9 @@
 
 namespace orrery {
 
-/// What clients have seen of an etcd store in which every put has a value of its own. Revisions order all changes, so
-/// the operations are linearizable if all agree on the keys at each revision, and no reply has an older revision than
-/// was seen before its request. Errors are kCorruption, with the violation. Nothing suspends.
+/// Records and checks what clients have seen of an etcd store in which every put has a value of its own. Revisions
+/// order all changes, so the operations are linearizable if all agree on the keys at each revision, and no reply has an
+/// older revision than was seen before its request. Errors are kCorruption, with the violation. Nothing suspends.
 class EtcdLedger {
  public:
   using Keys = std::map<Bytes, etcdserverpb::KeyValue>;

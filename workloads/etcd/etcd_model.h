@@ -10,8 +10,8 @@
 
 namespace orrery {
 
-/// What etcd answers to one request in a given state. It shares no code with the server, and leaves out all headers.
-/// Nothing here suspends.
+/// A reference model that computes etcd's response to one request in a given state. It shares no code with the server,
+/// and leaves out all headers. Nothing here suspends.
 struct EtcdModel {
   /// The words of the refusal for a compacted revision.
   static constexpr const char* kCompacted = "has been compacted";

@@ -13,8 +13,8 @@ namespace orrery {
 
 class PdStream;
 
-/// Clients of etcd's API, each request at a drawn member of the placement driver. Does nothing without gRPC, and only
-/// reads before cluster version 3.
+/// A workload of etcd requests, each sent to a random member of PD. It does nothing without gRPC, and only reads before
+/// cluster version 3.
 class EtcdWorkload final : public AdminWorkload {
  public:
   static constexpr std::string_view kName = "etcd";
@@ -44,7 +44,7 @@ class EtcdWorkload final : public AdminWorkload {
     Instant timed_since;  ///< The leader of `term` has begun its TTL by then.
     uint64_t term = 0;
   };
-  /// One try of an operation at one member. kConflict is a refusal.
+  /// One attempt at an operation, at one member of PD. In its results, kConflict means that the member refused.
   struct Attempt {
     Step& step;
     size_t member;

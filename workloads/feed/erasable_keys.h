@@ -12,8 +12,8 @@
 
 namespace orrery {
 
-/// Judges copies of keys that are written once each, in generations, of which a range deletion erases one at a time
-/// together with its history. Nothing here suspends.
+/// Checks a feed consumer's copy of keys that are each written once. The keys are written in generations, and a range
+/// deletion erases one generation at a time, together with its history. Nothing here suspends.
 class ErasableKeys {
  public:
   using Rows = std::map<Bytes, Bytes>;

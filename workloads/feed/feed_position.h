@@ -6,11 +6,11 @@
 
 namespace orrery {
 
-/// Judges the timestamps of what one feed hands to its user. Each function returns why that is wrong, or an empty text.
-/// Nothing here suspends.
+/// Checks the timestamps of the events and checkpoints that one feed delivers. Each function returns what is wrong, or
+/// an empty string. Nothing here suspends.
 class FeedPosition {
  public:
-  /// As in FeedOptions.
+  /// The options of the feed that is checked. The fields mean the same as in FeedOptions.
   struct Bounds {
     Timestamp from;
     Timestamp until = {};

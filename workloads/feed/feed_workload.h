@@ -10,9 +10,9 @@
 
 namespace orrery {
 
-/// Client 0 keeps a copy of the workload's keys from a change feed, which it opens anew from its cursor for each
-/// operation. Client 1 stores the changes beside backups, and replays them to random moments. The others write, leave
-/// locks behind, and erase ranges with their history.
+/// A workload that tests change feeds. Client 0 keeps a copy of the workload's keys from a change feed, which it opens
+/// anew from its cursor for each operation. Client 1 stores the changes beside backups, and replays them to random
+/// timestamps. The others write, leave locks behind, and erase ranges with their history.
 class FeedWorkload final : public LedgerWorkload {
  public:
   static constexpr std::string_view kName = "feed";
@@ -33,7 +33,7 @@ class FeedWorkload final : public LedgerWorkload {
 
  private:
   using Rows = std::map<Bytes, Bytes>;
-  /// What the consumer has made durable.
+  /// The consumer's durable state: its cursor and its copy of the rows.
   struct Copy {
     Moment cursor;  ///< None: it needs a snapshot.
     Rows rows;

@@ -6,9 +6,9 @@
 
 namespace orrery {
 
-/// For a cluster without faults: subscribes to `channel` over each of `subscribers`, and publishes a few times over
-/// each of `publishers`. Suspends. kCorruption: a subscriber got nothing from some publisher. Other errors as of
-/// RedisVisit::Ask.
+/// Checks that published messages reach all subscribers in a cluster without faults. It subscribes to `channel` over
+/// each of `subscribers`, and publishes a few times over each of `publishers`. Suspends. kCorruption: a subscriber got
+/// nothing from some publisher. Other errors as of RedisVisit::Ask.
 Status CheckBroadcast(std::span<RedisVisit> publishers, std::span<RedisVisit> subscribers, const Bytes& channel,
                       Deadline deadline);
 

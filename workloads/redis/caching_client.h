@@ -44,7 +44,7 @@ class CachingClient {
     RedisAnswer reply;
     bool is_outdated = false;
   };
-  /// A reply that the caching connection has yet to get.
+  /// A reply that the caching connection is still waiting for.
   struct Awaited {
     Requests requests;  ///< One, unless it is the reply to EXEC.
     bool is_exec = false;

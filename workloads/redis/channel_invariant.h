@@ -10,9 +10,9 @@
 
 namespace orrery {
 
-/// For a channel with one subscriber, who subscribes both by name and by pattern. Each of the two subscriptions gets
-/// only messages that were published, none twice, and those of one publisher's connection in order. It gets as many
-/// copies as PUBLISH counted, and both if it is at the publisher's store. Nothing suspends.
+/// Checks delivery on a channel with one subscriber, who subscribes both by name and by pattern. Each of the two
+/// subscriptions gets only messages that were published, none twice, and those of one publisher's connection in order.
+/// It gets as many copies as PUBLISH counted, and both if it is at the publisher's store. Nothing suspends.
 class ChannelInvariant {
  public:
   /// `text`, which is unique, is about to be published over the connection `publisher`.

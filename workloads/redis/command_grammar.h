@@ -8,9 +8,9 @@
 
 namespace orrery {
 
-/// Draws commands from command_patterns.h about a few keys with a common prefix and suffix. Arguments take ordinary and
-/// boundary values, keys sometimes hold another type, and some commands then have a word dropped, replaced or repeated.
-/// Nothing suspends.
+/// Generates random commands from command_patterns.h about a few keys with a common prefix and suffix. Arguments take
+/// ordinary and boundary values, keys sometimes hold another type, and some commands then have a word dropped, replaced
+/// or repeated. Nothing suspends.
 class CommandGrammar {
  public:
   /// MOVE and COPY also write to this database.

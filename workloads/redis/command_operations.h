@@ -22,7 +22,7 @@ namespace orrery {
 ///   assert  a connection from AUTH to QUIT (DrawConnectionScript)
 class CommandOperations {
  public:
-  /// How to reach the cluster during one operation.
+  /// The client, deadline and connections that one operation uses.
   struct Access {
     const WorkloadClient& client;
     Deadline deadline;
@@ -47,7 +47,8 @@ class CommandOperations {
   LawReport Judge() const;
 
  private:
-  /// A connection must not outlive its process, as the workload may. So a fiber of that process owns these.
+  /// A client's long-lived connections. The workload may outlive a process but a connection must not, so a fiber of
+  /// that process owns them.
   struct Links {
     std::optional<RedisLink> commands;
     std::optional<RedisLink> subscriber;

@@ -21,7 +21,7 @@
 ///   _                      the empty string
 namespace orrery::command_patterns {
 
-/// Both sets of values are words of a pattern.
+/// The ordinary and boundary values of one class of arguments. Both sets are written as words of a pattern.
 struct ArgumentClass {
   std::string_view name;
   std::string_view ordinary;

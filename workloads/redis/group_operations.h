@@ -41,7 +41,8 @@ class GroupOperations {
   std::set<Bytes> added_;
   std::set<Bytes> passed_;                          ///< They were added before a read that found nothing more.
   std::set<std::pair<Bytes, int64_t>> deliveries_;  ///< With the entry's delivery count.
-  std::map<Bytes, int> acks_sent_;                  ///< But for those that certainly had no effect.
+  /// The number of XACK commands sent for each entry, excluding those that definitely failed.
+  std::map<Bytes, int> acks_sent_;
   std::set<Bytes> acknowledged_;
   // The commands that are under way or have an unknown outcome.
   size_t open_adds_ = 0;

@@ -21,7 +21,7 @@ class Probes;
 /// may still arrive, the client moves on to fresh keys.
 class KeyspaceClient {
  public:
-  /// What one call works with.
+  /// The connection, probes and deadline that one call uses.
   struct Context {
     RedisLink& link;  ///< Has selected database(), unless the client has users.
     Probes& probes;

@@ -8,8 +8,8 @@
 
 namespace orrery {
 
-/// For keys that only one client writes: every reply is the reference's, and a write with an unknown outcome leaves the
-/// state before it or the state after it.
+/// Checks the keys that only one client writes: every reply equals that of the RedisReference, and a write with an
+/// unknown outcome leaves the state before it or the state after it.
 ///
 /// A transaction reports its time, so expiry is checked to the millisecond. Any other command ran at some time between
 /// two known ones; it is tried at the first of them and at every expiry in between. If that or a lost reply leaves

@@ -6,10 +6,11 @@
 #include "api/proto/accesspb.pb.h"
 #include "workloads/redis/reference.h"
 
-/// Access control for drawn Redis commands, by the documented rules and without the server's checks.
+/// A model of access control for generated Redis commands. It follows the documented rules, and shares no checks with
+/// the server.
 namespace orrery {
 
-/// One of the users as which a KeyspaceClient sends its commands. Nothing suspends.
+/// One of the users under which a KeyspaceClient sends its commands. Nothing suspends.
 struct RedisUser {
   Bytes name;
   Bytes prefix;  ///< Of the client's keys.

@@ -22,15 +22,16 @@ struct RedisRequest {
   const RedisUser* user = nullptr;  ///< For CheckAsUser; null unless a restricted user sent them.
 };
 
-/// The server's own command functions on rows in memory, without sessions, batches, retries or a cluster.
+/// A reference Redis that runs the server's own command functions on rows in memory, without sessions, batches, retries
+/// or a cluster.
 ///
 /// A comparison with it finds faults in what lies around those functions: sessions, shared commits, retries, streamed
 /// replies, the sweeper, the transaction client, regions and recovery. It cannot find a command that is wrong in the
 /// same way on every storage, unless it leaves rows that CheckRedisRows rejects; server/redis/testing/transcripts and
 /// the independent model in redis_model.h are there for that. Tunable sizes have their usual values here.
 ///
-/// A copy has rows of its own. Times are the cluster's, in milliseconds since 1970. Functions may yield, and
-/// require commands that are not the session's own (kRedisControl) and have a valid number of words.
+/// A copy has rows of its own. Times are the cluster's, in milliseconds since 1970. Functions may yield, and require
+/// commands that are not the session's own (kRedisControl) and have a valid number of words.
 class RedisReference {
  public:
   /// kSimple: as stores before cluster version 3.

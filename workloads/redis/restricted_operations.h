@@ -8,7 +8,8 @@
 
 namespace orrery {
 
-/// Drawn Redis commands in a cluster with access control. Each client has a KeyspaceClient that changes between users.
+/// Sends generated Redis commands to a cluster with access control. Each client has a KeyspaceClient that switches
+/// between users.
 class RestrictedRedisOperations {
  public:
   /// The users that the cluster must have for the client with this index. Does not suspend.

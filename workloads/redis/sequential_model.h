@@ -5,8 +5,9 @@
 #include <string>
 #include <vector>
 
-/// Judges what several clients did to a few strings against one Redis that runs a command at a time: their replies,
-/// the times that they were told, the expiry of keys, and the order of their messages. Nothing here suspends.
+/// Checks the operations of several clients on a few strings against a model of Redis that runs one command at a time.
+/// It covers their replies, the times that they received, the expiry of keys, and the order of their messages. Nothing
+/// here suspends.
 namespace orrery {
 
 inline constexpr size_t kSequentialKeys = 3;

@@ -11,9 +11,9 @@
 
 namespace orrery {
 
-/// For a stream that several clients append to and nobody trims: ids grow in real time, an entry that was acknowledged
-/// or read stays, and no entry appears twice, without an XADD, or among those that a reader has passed. Nothing
-/// suspends.
+/// Checks a stream that several clients append to and nobody trims: ids grow in real time, an entry that was
+/// acknowledged or read stays, and no entry appears twice, without an XADD, or among those that a reader has passed.
+/// Nothing suspends.
 class StreamInvariant {
  public:
   /// Milliseconds and sequence number.

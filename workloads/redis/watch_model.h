@@ -7,9 +7,9 @@
 
 namespace orrery {
 
-/// Says whether the EXEC of one connection must run or must be aborted, from the contents of the keys that it watches.
-/// Only that connection writes them. Times are the cluster's, in milliseconds since 1970. Functions that take a
-/// reference only read it, and may yield.
+/// Predicts whether the EXEC of one connection must run or must be aborted, from the contents of the keys that it
+/// watches. Only that connection writes them. Times are the cluster's, in milliseconds since 1970. Functions that take
+/// a reference only read it, and may yield.
 class WatchModel {
  public:
   /// A WATCH of `key` ran between the two times. A key that is watched already stays as it was then.

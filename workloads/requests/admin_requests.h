@@ -7,7 +7,7 @@
 
 namespace orrery {
 
-/// The methods of stores, the placement driver and backup that SendAdminRequest draws from.
+/// Returns the methods of stores, the placement driver and backup that SendAdminRequest draws from.
 std::vector<RpcMethod> GeneratedAdminMethods();
 
 /// Sends one generated request that changes nothing: it only reads, or names a store or region that does not exist. No

@@ -19,7 +19,8 @@ namespace orrery {
 /// purpose.
 inline constexpr char kGeneratedKeyPrefix[] = "generated/";
 
-/// One short sequence of generated requests, on keys and timestamps that nothing else uses.
+/// The options of an episode, which is one short sequence of generated requests on keys and timestamps that nothing
+/// else uses.
 struct EpisodePlan {
   using Listener = std::function<void(const ModelledMethod&, const google::protobuf::Message&, const StoreAnswer&)>;
 
@@ -100,7 +101,7 @@ class Episode {
   bool owes_large_value_ = plan_.has_large_value;
   uint64_t first_timestamp_ = 0;
   bool is_state_known_ = true;  ///< False: a refused request may have been applied in part.
-  /// Rendered only for a report.
+  /// A request and its answer, which are formatted only if a violation is reported.
   struct Logged {
     const ModelledMethod* method;
     std::unique_ptr<Message> request;

@@ -17,7 +17,7 @@ class EpisodeRunner {
   Status Finish(WorkloadClient& client, Deadline deadline);
 
  private:
-  /// Outlives the client's process.
+  /// A client's routes and leftover locks, which outlive its process.
   struct ClientState {
     RegionChannel::Routes routes;
     EpisodeArea area;  ///< Of its last episode.

@@ -8,7 +8,7 @@
 #include "runtime/base/bytes.h"
 #include "workloads/requests/modelled_methods.h"
 
-/// The documented rules of access control, without the store's code. Nothing here suspends.
+/// A model of the documented rules of access control, which shares no code with the store. Nothing here suspends.
 namespace orrery {
 
 /// A grant on the keys of the default keyspace that begin with `prefix`.

@@ -4,8 +4,9 @@
 
 #include "workloads/requests/episode.h"
 
-/// Where a restricted user sends generated requests. Below its `root`, which ends with a slash, it has one area for
-/// each kind of grant, and may read the keys that directly follow each area. Nothing here suspends.
+/// The key areas to which a restricted user sends generated requests. Below its `root`, which ends with a slash, the
+/// user has one area for each kind of grant, and may read the keys that directly follow each area. Nothing here
+/// suspends.
 namespace orrery {
 
 /// The user must have these grants, no others below `root`, and none on the keyspace before the last.

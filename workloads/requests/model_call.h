@@ -6,7 +6,7 @@
 
 #include "runtime/base/status.h"
 
-/// What the reference models have in common.
+/// The calling convention that the reference models share.
 namespace orrery {
 
 /// One request put to a model. The model's Status says what the protocol demands:

@@ -20,7 +20,7 @@ struct RequestTime {
   uint64_t reached_ms = 0;  ///< As `earliest_ms`, but 0 if the store may have known no time.
 };
 
-/// The raw methods of a store, on one ordered map for each column family. Does not suspend.
+/// A reference model of a store's raw methods, with one ordered map for each column family. Does not suspend.
 class RawModel {
  public:
   /// `front`: the mode and keyspace that keys begin with in API V2; empty for V1.

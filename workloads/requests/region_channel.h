@@ -9,7 +9,7 @@
 
 namespace orrery {
 
-/// Where the keys of an episode lie, and how its requests name that.
+/// The keyspace and prefix of an episode's keys, and the API version with which its requests address them.
 struct EpisodeArea {
   KeyMode mode = KeyMode::kTransactional;
   Keyspace keyspace = {};
@@ -17,11 +17,11 @@ struct EpisodeArea {
   Bytes prefix = {};  ///< Of the user keys. Ends with a slash.
 };
 
-/// Sends requests as they are to the leader of a region, and tells whether an attempt had an unknown outcome. Unlike
-/// the client library it never sends copies of its own accord. Serves one operation; its functions suspend.
+/// Sends requests unchanged to the leader of a region, and reports whether an attempt had an unknown outcome. Unlike
+/// the client library it never sends duplicates by itself. Serves one operation; its functions suspend.
 class RegionChannel {
  public:
-  /// What a client remembers between operations.
+  /// The routing cache that a client keeps between operations.
   struct Routes {
     std::map<RegionId, KnownRegion> known;
     StoreId answered;  ///< The store that answered last.

@@ -23,7 +23,7 @@ inline constexpr uint64_t kUnissuedTimestamp = uint64_t{1} << 62;
 /// The longest TTL of a raw key, in seconds.
 inline constexpr uint64_t kRawTtlMaxS = uint64_t{100} * 366 * 24 * 3600;
 
-/// The few keys and timestamps that the requests of one episode share, so that they meet.
+/// The few keys and timestamps that the requests of one episode share, so that they interact.
 struct RequestVocabulary {
   static constexpr size_t kTimestampsPerTransaction = 4;
 
@@ -78,7 +78,7 @@ class RequestGenerator {
  private:
   using Field = google::protobuf::FieldDescriptor;
 
-  /// What the ordinary requests of one transaction agree on.
+  /// The values that the ordinary requests of one transaction share.
   struct Transaction {
     size_t position = 0;      ///< Of its start among the timestamps.
     std::vector<Bytes> keys;  ///< The first is the primary.
@@ -125,7 +125,7 @@ class RequestGenerator {
   int depth_ = 0;  ///< How many messages are being filled, one within the other.
 };
 
-/// One element, drawn evenly. Requires: there is one.
+/// Draws one element uniformly. Requires: `values` is not empty.
 template <class Values>
 auto DrawOneOf(Random& random, const Values& values) {
   return *std::next(std::begin(values), static_cast<ptrdiff_t>(random.Below(std::size(values))));

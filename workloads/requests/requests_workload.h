@@ -5,10 +5,10 @@
 
 namespace orrery {
 
-/// Each operation is one episode of generated requests, raw (`put`) or transactional (`transact`), or a few
-/// administrative requests (`inspect`). An episode uses the default keyspace through either API version, or a keyspace
-/// of its own. In a few raw episodes keys expire (`hold`), and very few episodes have a value at the size limit
-/// (`import`).
+/// A workload that compares stores with reference models. Each operation is one episode of generated requests, raw
+/// (`put`) or transactional (`transact`), or a few administrative requests (`inspect`). An episode uses the default
+/// keyspace through either API version, or a keyspace of its own. In a few raw episodes keys expire (`hold`), and very
+/// few episodes have a value at the size limit (`import`).
 class RequestsWorkload final : public AdminWorkload {
  public:
   static constexpr std::string_view kName = "requests";

@@ -11,7 +11,7 @@
 
 namespace orrery {
 
-/// What a store said to a request, in a form that is the same for all protocols.
+/// A store's answer to a request, in a form that is the same for all protocols.
 struct StoreAnswer {
   /// Takes the rejection out of whichever field holds it, and drops the texts and statistics that no model predicts.
   static StoreAnswer Of(std::unique_ptr<google::protobuf::Message> response);

@@ -12,8 +12,9 @@
 
 namespace orrery {
 
-/// The transactional methods of a store (Percolator with TiKV's extensions), on one keyspace of one region. Each key
-/// has a lock and a map of records. There are no caches, no batches and no garbage collection. Does not suspend.
+/// A reference model of a store's transactional methods (Percolator with TiKV's extensions), on one keyspace of one
+/// region. Each key has a lock and a map of records. There are no caches, no batches and no garbage collection. Does
+/// not suspend.
 class TxnModel {
  public:
   /// Requires: a transactional method of ModelledMethods().
@@ -44,7 +45,7 @@ class TxnModel {
     kvrpcpb::LockInfo Info(const Bytes& key) const;
     bool operator==(const Lock&) const = default;
   };
-  /// A commit, or a rollback, which stands at its start timestamp.
+  /// A commit record, or a rollback record, which is stored at its start timestamp.
   struct Record {
     kvrpcpb::Op type = kvrpcpb::Rollback;
     uint64_t start = 0;

@@ -10,7 +10,7 @@
 #include "runtime/base/bytes.h"
 #include "runtime/base/status.h"
 
-/// SQL values as a client encodes and decodes them, independently of the coprocessor's code. Nothing here suspends.
+/// Encodes and decodes SQL values as a client does, independently of the coprocessor's code. Nothing here suspends.
 namespace orrery::sql {
 
 enum class Type : uint8_t { kInt, kUnsigned, kReal, kDecimal, kText, kDatetime, kTimestamp, kDuration, kJson };

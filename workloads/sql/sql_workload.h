@@ -5,9 +5,9 @@
 
 namespace orrery {
 
-/// Clients change rows of a table with a column of each SQL type (sql::Table). Others let the stores evaluate drawn
-/// queries, and compare the answers with their own evaluation of the table's rows at the same timestamp. Those rows
-/// must be the committed ones (VersionLedger).
+/// A workload that tests the coprocessor. Some clients change rows of a table with a column of each SQL type
+/// (sql::Table). Others let the stores evaluate drawn queries, and compare the answers with their own evaluation of the
+/// table's rows at the same timestamp. Those rows must be the committed ones (VersionLedger).
 class SqlWorkload : public TransactionalWorkload {
  public:
   static constexpr std::string_view kName = "sql";
@@ -45,7 +45,7 @@ class SqlWorkload : public TransactionalWorkload {
   std::string difference_;  ///< The first.
 };
 
-/// The same with queries about all columns, two indexes that change together with the rows, and ANALYZE.
+/// A SqlWorkload with queries about all columns, two indexes that change together with the rows, and ANALYZE.
 class SqlTypesWorkload final : public SqlWorkload {
  public:
   static constexpr std::string_view kName = "sql-types";

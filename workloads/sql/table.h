@@ -33,6 +33,7 @@ Cell DrawCell(Type type, Random& random);
 /// The number that SQL takes a text for. Requires: DrawCell returned the text.
 double NumberInText(const Bytes& text);
 
+/// Builds and parses the stored keys and values of the test table with a given id.
 class Table {
  public:
   explicit Table(int64_t id) : id_(id) {}

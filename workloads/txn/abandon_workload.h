@@ -11,8 +11,9 @@ namespace orrery {
 
 struct ManualTransaction;
 
-/// Clients abandon two-key transactions at every stage, in keyspaces that nobody reads, so only the garbage collector
-/// can end them. Finish waits for it: on a real cluster that takes longer than `placement.versions_kept_ms`.
+/// A workload in which clients abandon two-key transactions at every stage, in keyspaces that nobody reads, so only the
+/// garbage collector can end them. Finish waits for it: on a real cluster that takes longer than
+/// `placement.versions_kept_ms`.
 class AbandonWorkload final : public Workload {
  public:
   static constexpr std::string_view kName = "abandon";

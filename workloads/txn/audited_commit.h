@@ -7,8 +7,8 @@
 
 namespace orrery {
 
-/// Writes `rows` in one optimistic transaction of `transactions`. `audit` gets to judge a conflict, which `client` then
-/// takes for a refusal; any other error is left to the caller. Suspends.
+/// Writes `rows` in one optimistic transaction of `transactions`. `audit` checks that a conflict has a cause, and
+/// `client` then counts it as a refusal; any other error is left to the caller. Suspends.
 Status CommitAudited(WorkloadClient& client, TransactionClient& transactions, AbortAudit& audit,
                      const TransactionOptions& options, const std::map<Bytes, Bytes>& rows, Deadline deadline);
 

@@ -4,10 +4,10 @@
 
 namespace orrery {
 
-/// Transactions and reads beyond the batch limits. A key stands for a group of rows, which a transaction overwrites
-/// with one value: 1,030 rows in even groups (more than one request holds) and 260 in odd ones (more than async commit,
-/// a scan page or one lock resolution holds). Readers fetch a whole group or a sample. Recorded as r and w of the
-/// group.
+/// A workload of transactions and reads beyond the batch limits. A key stands for a group of rows, which a transaction
+/// overwrites with one value: 1,030 rows in even groups (more than one request holds) and 260 in odd ones (more than
+/// async commit, a scan page or one lock resolution holds). Readers fetch a whole group or a sample. Recorded as r and
+/// w of the group.
 class BulkWorkload final : public TransactionalWorkload {
  public:
   static constexpr std::string_view kName = "bulk";

@@ -5,7 +5,7 @@
 
 namespace orrery {
 
-/// The requests and options that TiKV's clients send and ours does not:
+/// A workload of the requests and options that TiKV's clients send and ours does not:
 ///
 ///   replica and stale reads  return what the leader would
 ///   the greatest timestamp   sees every commit that was acknowledged before the read

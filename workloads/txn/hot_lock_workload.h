@@ -4,9 +4,9 @@
 
 namespace orrery {
 
-/// Many transactions meet at one lock: an operation is a burst of 4 to 12 at once, nearly all pessimistic. Each locks,
-/// reads and overwrites the same key. Some also take a second key, before or after the first, so that they deadlock.
-/// Recorded as r and w.
+/// A workload in which many transactions contend for one lock. An operation is a burst of 4 to 12 at once, nearly all
+/// pessimistic. Each locks, reads and overwrites the same key. Some also take a second key, before or after the first,
+/// so that they deadlock. Recorded as r and w.
 class HotLockWorkload final : public TransactionalWorkload {
  public:
   static constexpr std::string_view kName = "hot-lock";

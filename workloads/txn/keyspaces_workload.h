@@ -4,8 +4,8 @@
 
 namespace orrery {
 
-/// Transactions write, delete, read and scan the same key names in three keyspaces: the default one and two neighbours.
-/// Scans also run to the end of a keyspace, and clients resolve each other's locks.
+/// A workload whose transactions write, delete, read and scan the same key names in three keyspaces: the default one
+/// and two neighbours. Scans also run to the end of a keyspace, and clients resolve each other's locks.
 class KeyspacesWorkload final : public LedgerWorkload {
  public:
   static constexpr std::string_view kName = "keyspaces";

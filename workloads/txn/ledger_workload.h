@@ -10,8 +10,8 @@
 
 namespace orrery {
 
-/// Base of the workloads that send protocol requests themselves and so know every timestamp. A VersionLedger judges
-/// their reads and an AbortAudit their refusals; an answer that breaks the protocol is reported as
+/// The base class of the workloads that send protocol requests themselves and so know every timestamp. A VersionLedger
+/// checks their reads and an AbortAudit their refusals; an answer that breaks the protocol is reported as
 /// "protocol-violation". An operation's `detail` is the seed of all its choices.
 class LedgerWorkload : public Workload {
  public:
@@ -24,7 +24,7 @@ class LedgerWorkload : public Workload {
   LawReport JudgeOperations() final;
 
  protected:
-  /// One operation under way.
+  /// The context of one operation in progress.
   struct Step {
     WorkloadClient& client;
     const Operation& operation;

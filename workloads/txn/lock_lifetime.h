@@ -12,7 +12,7 @@
 
 namespace orrery {
 
-/// Tells how old a transaction of the C++ client must be before others may treat its locks as expired. Nothing here
+/// Computes how old a transaction of the C++ client must be before others may treat its locks as expired. Nothing here
 /// suspends.
 class LockLifetime {
  public:

@@ -7,9 +7,9 @@
 
 namespace orrery {
 
-/// Work that the GC safe point overtakes. While keys are overwritten and deleted, clients read as of up to 25 s ago,
-/// leave transactions open for up to 20 s before or after their prewrite, and resend requests of any age, also
-/// those of writes that have left no trace.
+/// A workload whose operations fall behind the GC safe point. While keys are overwritten and deleted, clients read as
+/// of up to 25 s ago, leave transactions open for up to 20 s before or after their prewrite, and resend requests of any
+/// age, also those of writes that have left no trace.
 class OvertakenWorkload final : public LedgerWorkload {
  public:
   static constexpr std::string_view kName = "overtaken";
@@ -34,7 +34,7 @@ class OvertakenWorkload final : public LedgerWorkload {
     Keyspace keyspace;
     Instant until;
   };
-  /// The requests that wrote a key which was deleted right afterwards.
+  /// Copies of the requests that wrote a key which was deleted right afterwards.
   struct Erased {
     std::vector<RequestCopy> copies;
     Instant collected;  ///< Without faults, both versions are gone by then.

@@ -12,7 +12,7 @@
 
 namespace orrery {
 
-/// How a read is sent.
+/// The options that select how a ProtocolClient sends a read.
 struct ProtocolRead {
   enum class Shape : uint8_t { kGet, kBatchGet, kScan, kReverseScan, kOpenScan, kCount };
 

@@ -13,9 +13,9 @@
 
 namespace orrery {
 
-/// Judges reads by timestamps: a read returns the newest version that was committed at or before its timestamp. A
-/// transaction of unknown outcome may commit at any one timestamp after its start, or never. An optimistic
-/// transaction must not overlap an earlier commit to one of its keys. Nothing here suspends.
+/// Checks reads by their timestamps: a read returns the newest version that was committed at or before its timestamp. A
+/// transaction of unknown outcome may commit at any one timestamp after its start, or never. An optimistic transaction
+/// must not overlap an earlier commit to one of its keys. Nothing here suspends.
 class VersionLedger {
  public:
   using Id = size_t;
@@ -61,7 +61,7 @@ class VersionLedger {
     Id txn = 0;
     Content content;
   };
-  /// What reads tell about the commit timestamp of a transaction of unknown outcome.
+  /// The reads that bound the commit timestamp of a transaction whose outcome is unknown.
   struct Evidence {
     const Read* seen = nullptr;    ///< The earliest read that shows it.
     const Read* missed = nullptr;  ///< The latest that does not.
@@ -71,7 +71,7 @@ class VersionLedger {
     std::multimap<Timestamp, const Write*> committed;
     std::vector<const Write*> open;
   };
-  /// Which writes can explain a read.
+  /// The writes that could explain the result of a read.
   struct Explanation {
     bool by_known = false;
     std::vector<Id> matching;  ///< Of unknown outcome, with the content that was found.
