@@ -8,7 +8,7 @@
 
 namespace orrery::cli {
 
-/// `orrery backup create|list|verify|remove`.
+/// Adds `orrery backup create|list|verify|remove`.
 void AddBackupCommands(CLI::App& app, Action& action);
 /// `orrery restore`.
 void AddRestoreCommand(CLI::App& app, Action& action);

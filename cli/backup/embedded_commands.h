@@ -6,8 +6,8 @@
 #include "client/backup/restore.h"
 #include "client/backup/stores/location.h"
 
-/// `--embedded DIR` of `backup create` and `restore`. Both block, print their error and return the exit code. On
-/// success `print` is told of the result, and of the seconds it took.
+/// Implements `--embedded DIR` of `backup create` and `restore`. Both functions block, print their error and return the
+/// exit code. On success they call `print` with the result and the elapsed seconds.
 namespace orrery::cli {
 
 int BackUpEmbedded(const std::string& path, const backup::LocationOptions& location, const backup::BackupChoice& choice,

@@ -6,7 +6,7 @@
 #include "client/backup/follow.h"
 #include "client/backup/restorable.h"
 
-/// What the backup commands do about stored changes. All functions suspend.
+/// The parts of the backup commands that handle the stored changes for point-in-time restores. All functions suspend.
 namespace orrery::cli {
 
 /// FollowChanges until a signal or a permanent error; after others it says so and goes on.
@@ -21,6 +21,7 @@ Status VerifyChangesOf(Runtime& runtime, backup::Repository& repository, const s
 /// Calls `remove`, and then removes the changes that only the removed backups could use.
 Status RemoveWithChanges(Runtime& runtime, backup::Repository& repository, const std::function<Status()>& remove);
 
+/// The options that select the point in time to restore.
 struct MomentChoice {
   std::string time;      ///< As ParseMoment takes it, or "latest".
   std::string backup;    ///< Empty: the newest that will do.

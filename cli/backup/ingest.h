@@ -7,6 +7,7 @@
 
 namespace orrery::cli {
 
+/// The options of `kv load --ingest`.
 struct IngestOptions {
   backup::JobOptions job;
   std::string temp_directory;  ///< Empty: TMPDIR, else /tmp.

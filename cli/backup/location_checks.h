@@ -4,7 +4,7 @@
 
 #include "client/backup/stores/location.h"
 
-/// What the commands do when they are given keys for a location that is not encrypted.
+/// Warns about, or refuses, a backup location that is not encrypted although keys were given.
 namespace orrery::cli {
 
 /// For commands that read a location, or remove from it. If keys are given and the location is not encrypted, it prints

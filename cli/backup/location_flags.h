@@ -19,7 +19,7 @@ inline void AddS3Flags(CLI::App& command, backup::LocationOptions& options) {
       ->type_name("FILE");
 }
 
-/// The caller adds the argument that fills `options.location`.
+/// Adds the S3 and key flags of a backup location. The caller adds the argument that fills `options.location`.
 inline void AddLocationFlags(CLI::App& command, backup::LocationOptions& options) {
   AddS3Flags(command, options);
   AddKeyFlags(command, options.keys);

@@ -8,13 +8,14 @@
 
 namespace orrery::cli {
 
+/// The memory limits of a RecordSorter.
 struct SorterOptions {
   size_t run_bytes = size_t{32} << 20;  ///< Sorted in memory at a time, with the index; at most 1 GiB.
   size_t fan_in = 512;                  ///< Runs merged at a time, with 64 KiB each; at least 2.
 };
 
-/// Sorts records by key, in memory that does not depend on their number. Of several with one key the last one counts.
-/// Call Add for each, then Finish, then Next. All block, with the errors of SpillFile. One thread at a time.
+/// Sorts records by key, in memory that does not depend on their number. Of several records with the same key, the last
+/// one wins. Call Add for each, then Finish, then Next. All block, with the errors of SpillFile. One thread at a time.
 class RecordSorter {
  public:
   /// The views die when it returns.
@@ -33,12 +34,12 @@ class RecordSorter {
   Result<bool> Next(Visit visit);
 
  private:
-  /// Records in key order, each key once, at [begin, end) of the file.
+  /// A sorted run: records in key order, each key once, at the bytes [begin, end) of the file.
   struct Run {
     uint64_t begin = 0;
     uint64_t end = 0;
   };
-  /// A record in `buffer_`: the key, then the value.
+  /// The position of a record in `buffer_`, which holds the key and then the value.
   struct Entry {
     uint32_t offset = 0;
     uint32_t key_bytes = 0;

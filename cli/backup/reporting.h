@@ -14,7 +14,7 @@ class Option;
 
 namespace orrery::cli {
 
-/// "812 B", "3.4 MiB".
+/// Formats a size for people, such as "812 B" or "3.4 MiB".
 std::string SizeText(uint64_t bytes);
 
 CLI::Option* AddRateFlag(CLI::App& command, const char* name, uint64_t& bytes_per_second);

@@ -8,7 +8,8 @@
 
 namespace orrery::cli {
 
-/// Objects in one temporary file. They last only as long as the store, and removing one frees no space.
+/// An ObjectStore that keeps its objects in one temporary file. They last only as long as the store, and removing one
+/// frees no space.
 class SpillStore final : public backup::ObjectStore {
  public:
   explicit SpillStore(SpillFile file) : file_(std::move(file)) {}

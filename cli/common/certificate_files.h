@@ -12,10 +12,11 @@ struct ClusterTlsConfig;
 struct StoreConfig;
 }  // namespace orrery
 
-/// A directory of certificates: ca.pem, store-ID.pem, store-any.pem and user-NAME.pem, each with a .key beside it; or a
-/// Secret of Kubernetes, with ca.crt, tls.crt and tls.key. Calls block.
+/// Reads and writes a directory of certificates. It holds ca.pem, store-ID.pem, store-any.pem and user-NAME.pem, each
+/// with a .key beside it. A Kubernetes Secret instead holds ca.crt, tls.crt and tls.key. Calls block.
 namespace orrery::cli {
 
+/// The paths of a certificate and of its private key.
 struct CredentialFiles {
   std::string certificate;
   std::string key;

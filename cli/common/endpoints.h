@@ -6,7 +6,7 @@
 #include "server/join/dialer.h"
 #include "server/store_config.h"
 
-/// What `--endpoints` has instead of a cluster file.
+/// The port of an address in `--endpoints` that names none.
 namespace orrery {
 class RpcClient;
 struct Runtime;

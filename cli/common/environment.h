@@ -5,7 +5,7 @@
 
 namespace orrery::cli {
 
-/// Empty if the variable is not set.
+/// Returns the value of an environment variable; empty if it is not set.
 inline std::string EnvironmentValue(const char* name) {
   const char* const value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): nothing changes the environment.
   return value == nullptr ? "" : value;

@@ -10,7 +10,7 @@ namespace orrery::cli {
 
 struct Session;
 
-/// Where the content of a file comes from.
+/// Whether the content of an output file comes from encrypted storage.
 enum class DataSource : uint8_t { kPlain, kEncrypted };
 
 /// Of what is read from a cluster. Unless its file says that it is encrypted, the stores are asked: they take keys as

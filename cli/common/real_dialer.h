@@ -13,8 +13,8 @@ class RealProcess;
 
 namespace orrery::cli {
 
-/// Adds a client network to a process for each cluster that it is asked to reach. Make and destroy it on a fiber of
-/// that process.
+/// A joining::Dialer for real networks. It adds a client network to a process for each cluster that it must reach.
+/// Create and destroy it on a fiber of that process.
 class RealDialer final : public joining::Dialer {
  public:
   /// `process` outlives it.

@@ -6,8 +6,8 @@
 
 namespace orrery::cli {
 
-/// Asks the placement driver, if there is one, and every store. Needs no quorum, and fails only if access is denied.
-/// Suspends for a few seconds at most.
+/// Collects the cluster's state from PD, if there is one, and from every store. Needs no quorum, and fails only if
+/// access is denied. Suspends for a few seconds at most.
 Result<ClusterFindings> SurveyCluster(Session& session);
 
 /// Adds `health` to `orrery ctl`, and `can-stop` and `maintenance` to its command `store`, which must exist.

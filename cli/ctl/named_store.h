@@ -11,6 +11,7 @@
 /// that its store was given on joining.
 namespace orrery::cli {
 
+/// The store that the option --store refers to.
 struct NamedStore {
   StoreId id;
   /// It was named by its address, and has been removed. A script that is repeated has nothing left to do then.

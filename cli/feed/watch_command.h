@@ -10,7 +10,7 @@ namespace orrery::cli {
 inline constexpr char kNoFeedWithoutDriver[] =
     "the cluster has no placement driver, so it has only raw keys, which have no feed";
 
-/// `orrery watch`.
+/// Adds `orrery watch`.
 void AddWatchCommand(CLI::App& app, Action& action);
 
 /// The line that it prints for an event, with its newline.

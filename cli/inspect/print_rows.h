@@ -7,7 +7,7 @@
 #include "cli/inspect/print.h"
 #include "txn/mvcc/records.h"
 
-/// How the subcommands show keys and records. Text is escaped and may be cut; JSON is exact.
+/// Formats keys and records for the subcommands. Text is escaped and may be truncated; JSON is exact.
 namespace orrery::inspect {
 
 /// As `kv scan` cuts values.

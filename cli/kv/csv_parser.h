@@ -10,8 +10,8 @@ struct csv_parser;
 
 namespace orrery::cli {
 
-/// The comma, semicolon or tab that comes first in `line` outside of quotes; a comma if there is none. Spreadsheets
-/// choose it by their locale.
+/// Returns the comma, semicolon or tab that comes first in `line` outside of quotes; a comma if there is none.
+/// Spreadsheets choose it by their locale.
 char GuessCsvDelimiter(std::string_view line);
 
 /// Splits the lines of a CSV text into rows, by RFC 4180. Blanks are kept. Nothing here suspends.

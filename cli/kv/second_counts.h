@@ -10,7 +10,7 @@
 
 namespace orrery::cli {
 
-/// How many operations ended in each whole second of a run. Nothing here suspends.
+/// Counts the operations that ended in each whole second of a run. Nothing here suspends.
 class SecondCounts {
  public:
   SecondCounts() = default;

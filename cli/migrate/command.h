@@ -5,6 +5,7 @@
 
 namespace orrery::migrate {
 
+/// The command line of `orrery migrate`.
 struct MigrateArguments {
   std::string config_path;               ///< Empty: the default file, unless there are `directories`.
   std::vector<std::string> directories;  ///< Of stores, or of `orrery dev`.

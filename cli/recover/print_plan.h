@@ -6,7 +6,7 @@
 
 namespace orrery::recovery {
 
-/// For people: what may be lost, and what each store will do. Ends with a newline.
+/// Describes a plan for people: what may be lost, and what each store will do. The text ends with a newline.
 std::string PlanText(const Plan& plan);
 /// One JSON object on one line; docs/internals/offline-recovery.md lists its members.
 std::string PlanJson(const Plan& plan);

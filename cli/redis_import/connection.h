@@ -33,6 +33,7 @@ struct Reply {
   bool IsTransient() const;
 };
 
+/// The addresses, credentials and timeout for connecting to one Redis server or cluster.
 struct Endpoint {
   std::vector<std::string> addresses;  ///< host:port, or the absolute path of a Unix socket. Tried in turn.
   std::string user;
@@ -44,7 +45,7 @@ struct Endpoint {
   int timeout_seconds = 60;  ///< For each reply, and for all retries of a request.
 };
 
-/// Paces the attempts at one request.
+/// Paces the retries of one request, and ends them at a timeout.
 class Retries {
  public:
   explicit Retries(int timeout_seconds) : timeout_(timeout_seconds) {}

@@ -4,6 +4,7 @@
 
 namespace orrery::redis_import {
 
+/// The options of `orrery redis-import`.
 struct ImportOptions {
   Endpoint source;
   Endpoint target;

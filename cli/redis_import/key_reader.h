@@ -7,10 +7,10 @@
 
 namespace orrery::redis_import {
 
-/// About how much data a page, a pipeline of reads or a transaction holds.
+/// The approximate size of a page, a pipeline of reads or a transaction, in bytes.
 inline constexpr int64_t kPageBytes = int64_t{1} << 20;
 
-/// A read of the target, and what its reply must satisfy.
+/// A command that reads the target, and the condition that its reply must satisfy.
 struct Check {
   Command command;
   std::string_view what;  ///< A literal that names the difference.
@@ -18,7 +18,8 @@ struct Check {
   bool may_be_unknown = false;  ///< `holds` also judges the error of a target that lacks the command.
 };
 
-/// A part of a key: how to write it, and how to compare it. The writes of the first page replace the key.
+/// One part of a key's value, with the commands that write it and the checks that compare it. The writes of the first
+/// page replace the key.
 struct Page {
   std::vector<Command> writes;
   std::vector<Check> checks;

@@ -5,7 +5,7 @@
 
 #include "server/store_config.h"
 
-/// What `orrery dev --secure` adds to a local cluster. Calls block.
+/// Sets up the certificates that `orrery dev --secure` adds to a local cluster. Calls block.
 namespace orrery::cli {
 
 /// Creates in `directory` what is missing of a CA and of certificates for stores 1 to `stores` and for the user root.

@@ -4,8 +4,8 @@
 #include <filesystem>
 #include <vector>
 
-/// The data directories of further shards, within that of the first. Beside each stands a mark once it has existed, so
-/// that one which is missing is not taken for a new shard. Every function blocks.
+/// Finds the data directories of further shards, which lie within that of the first. A marker file beside each records
+/// that it has existed, so that a missing directory is not mistaken for a new shard. Every function blocks.
 namespace orrery::cli {
 
 enum class ShardFolder {

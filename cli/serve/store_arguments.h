@@ -8,10 +8,10 @@
 
 namespace orrery::cli {
 
-/// In place of an address: that port stays closed.
+/// The value that is given instead of an address to keep a port closed.
 inline constexpr char kNoAddress[] = "none";
 
-/// The command line of `orrery store` and `orrery pd`. Empty strings were not given.
+/// The command line of `orrery store` and `orrery pd`. An empty string means that the flag was not given.
 struct StoreArguments {
   std::string config_path;
   bool has_config_flag = false;

@@ -7,7 +7,8 @@
 
 namespace orrery::cli {
 
-/// The machine of this process, for one of `stores` stores with this data directory, which exists. Blocks briefly.
+/// Measures the memory and disk of this machine, for one of `stores` stores with this data directory, which exists.
+/// Blocks briefly.
 Machine ThisMachine(const std::string& data_directory, uint32_t stores);
 
 /// The lowest memory limit in bytes of the control groups in the file `membership` (as /proc/self/cgroup) and of their
