@@ -9,6 +9,7 @@
 /// the history that AsOf reads is left out. All functions suspend.
 namespace orrery::embedded {
 
+/// The options of a backup of an embedded database.
 struct BackupRequest {
   std::string source;  ///< Names the database: an incremental backup builds on the newest one of the same name.
   backup::BackupChoice choice = {};
@@ -24,6 +25,7 @@ Result<backup::Manifest> BackUp(Runtime& runtime, const Moment& moment, backup::
 /// collector, so the database keeps its history whatever its retention is. Errors as Core::Open without `create`.
 Result<Moment> OpenForBackup(Runtime& runtime, const EngineOptions& options);
 
+/// The counts of rows and bytes that RestoreInto reports.
 struct RestoredRows {
   uint64_t rows = 0;
   uint64_t bytes = 0;         ///< Of the backup's rows, the expired ones included.

@@ -20,7 +20,7 @@ Status CheckBackupDirectory(const std::string& directory, const std::string& dat
 Result<std::unique_ptr<backup::ObjectStore>> OpenBackupDirectory(const std::string& directory, bool writes,
                                                                  encryption::Options keys);
 
-/// Whether SIGINT and SIGTERM end the work with kCancelled. Only for a process that is ours.
+/// Whether SIGINT and SIGTERM end the work with kCancelled. Handle them only in a process that Orrery owns.
 enum class Signals : uint8_t { kLeave, kHandle };
 
 /// Runs `body` in a process without a disk.

@@ -17,12 +17,12 @@
 #include "runtime/real/os_encryption.h"
 #include "storage/blocking_reader.h"
 
-/// What the files that implement database.h share. All runs on the caller's threads, and may block.
+/// The internal types behind database.h. Everything runs on the caller's threads, and may block.
 namespace orrery::embedded {
 
 struct OpenTransaction;
 
-/// What an open database shares with readers that may outlive it.
+/// The state that an open database shares with readers, which may outlive it.
 struct SharedUse {
   std::atomic<bool> is_reserved = false;  ///< It has kReservedMark.
   DatabaseTraffic traffic;
@@ -43,7 +43,7 @@ struct FamilyView {
   DatabaseTraffic::Counts* counts;
 };
 
-/// What the handles of all families of an open database share.
+/// The state that the handles of all column families of an open database share.
 struct OpenDatabase {
   /// Reads what it has to know before, and waits for the answer.
   Status Commit(Write write) const;
@@ -58,7 +58,7 @@ struct OpenDatabase {
   std::mutex compacting;
 };
 
-/// A transaction, as the handles of all its families share it.
+/// The state of a transaction, which the handles of all its column families share.
 struct OpenTransaction {
   std::weak_ptr<OpenDatabase> database;
   BufferedTransaction buffer;
@@ -77,6 +77,7 @@ Status MovedFrom(const char* what);
 
 namespace orrery {
 
+/// The state behind a Database handle: the open database, and the column family that the handle uses.
 struct Database::Impl {
   static Result<std::unique_ptr<Database>> Open(const std::string& path, const DatabaseOptions& options,
                                                 encryption::KeySource key_source, FileFaults faults = nullptr);
@@ -85,7 +86,7 @@ struct Database::Impl {
   embedded::FamilyView family;
 };
 
-/// Also how a transaction reads.
+/// The state behind a Snapshot. Transactions also read through it.
 struct Database::Snapshot::Impl {
   Impl(embedded::Moment seen, embedded::FamilyView view, std::shared_ptr<embedded::OpenTransaction> under = nullptr)
       : moment(std::move(seen)),
@@ -109,11 +110,13 @@ struct Database::Snapshot::Impl {
   const std::shared_ptr<embedded::OpenTransaction> transaction;  ///< Null outside a transaction.
 };
 
+/// The state behind an Iterator. It keeps the snapshot that it reads alive.
 struct Database::Iterator::Impl {
   std::shared_ptr<const Snapshot::Impl> snapshot;
   std::unique_ptr<EngineIterator> rows;
 };
 
+/// The state behind a Transaction handle. Its view refers to the shared OpenTransaction.
 struct Database::Transaction::Impl {
   /// The transaction, if it may write.
   static Result<embedded::OpenTransaction*> Writable(const std::unique_ptr<Impl>& impl);

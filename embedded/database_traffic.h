@@ -15,8 +15,8 @@
 
 namespace orrery::embedded {
 
-/// Counts the reads and writes of an open Database, finds its hot keys, and limits them. Keys are stored ones
-/// (families.h). From any thread; nothing waits long.
+/// Counts the reads and writes of an open Database, finds its hot keys, and limits them. Keys are in their stored form
+/// (families.h). Any thread may call it, and no call waits long.
 class DatabaseTraffic {
  public:
   struct Counts {

@@ -42,7 +42,8 @@ std::unique_ptr<EngineIterator> InFamily(std::unique_ptr<EngineIterator> rows, B
 /// The named families that have rows, in order. `rows` walks BoundsOfPrefix(kReservedPrefix).
 Result<std::vector<std::string>> ListFamilies(EngineIterator& rows);
 
-/// A stored key taken apart, in a database that has the mark. Points into it.
+/// The column family and user key of a stored key, in a database that has kReservedMark. Both views point into the
+/// stored key.
 struct FamilyKey {
   ByteView family;
   ByteView key;
@@ -59,8 +60,8 @@ Bytes VersionedValue(std::optional<ByteView> value);
 /// The stored keys of all versions of the keys within `bounds`.
 Bounds VersionedBounds(ByteView family, const Bounds& bounds);
 
-/// Shows, for each key of a walk of VersionedBounds, the value with the highest version up to `version`, unless that is
-/// a deletion. kCorruption: a row is malformed.
+/// An iterator over the rows within VersionedBounds. For each key it shows the value with the highest version up to
+/// `version`, unless that is a deletion. kCorruption: a row is malformed.
 class VersionedWalk final : public EngineIterator {
  public:
   VersionedWalk(std::unique_ptr<EngineIterator> rows, ByteView family, uint64_t version)
