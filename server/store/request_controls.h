@@ -16,20 +16,21 @@ class RequestObserver;
 /// How far a read has come in a region.
 struct ReadProgress {
   RegionId region;
-  uint64_t version = 0;  ///< Of the region's epoch.
+  uint64_t version = 0;  ///< The version in the region's epoch.
   uint64_t rows = 0;
-  uint64_t bytes = 0;  ///< Of the keys and values that it has read, whether it returns them or not.
+  uint64_t bytes = 0;  ///< The size of the keys and values read, whether they are returned or not.
 
   void Count(const Region& of, size_t row_bytes) { *this = {of.id, of.epoch.version, rows + 1, bytes + row_bytes}; }
 };
 
-/// What the raw and the transactional service ask before a write, and tell after a request. All outlive the services.
+/// The components that the raw and transactional services consult before a write and notify after a request. All must
+/// outlive those services.
 struct RequestControls {
   SpaceWatch& space;
   Admission& admission;
   SlowLog& slow_log;
-  RequestObserver* observer = nullptr;  ///< May be null.
-  /// Is told how every read of several rows has ended, as StoreAgent::SplitForRead.
+  RequestObserver* observer = nullptr;  ///< Observes the requests; may be null.
+  /// Is called at the end of every read of several rows, like StoreAgent::SplitForRead. The default does nothing.
   std::function<Status(const ReadProgress&, StatusCode, Deadline)> split_for_read = [](auto&&...) {
     return Status::Ok();
   };
