@@ -8,6 +8,7 @@
 #include <span>
 
 #include "runtime/base/status.h"
+#include "runtime/base/thread_hook.h"
 
 namespace orrery {
 
@@ -37,19 +38,11 @@ class ErrorSite {
   size_t count_ = 0;
 };
 
-/// While it exists, it decides which calls of this thread fail. Instances nest like scopes. Nothing suspends.
-class ErrorInjector {
+/// While it exists, it decides which calls of this thread fail. Nothing suspends.
+class ErrorInjector : public ThreadHook<ErrorInjector> {
  public:
-  ErrorInjector();
-  virtual ~ErrorInjector();
-  ErrorInjector(const ErrorInjector&) = delete;
-  ErrorInjector& operator=(const ErrorInjector&) = delete;
-
   /// One of `codes` if this call fails.
   virtual std::optional<StatusCode> ErrorAt(const char* site, uint64_t kind, std::span<const StatusCode> codes) = 0;
-
- private:
-  ErrorInjector* outer_;
 };
 
 }  // namespace orrery

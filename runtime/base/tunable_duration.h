@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/base/thread_hook.h"
 #include "runtime/base/time.h"
 
 namespace orrery {
@@ -27,19 +28,11 @@ class TunableDuration {
   Duration shortest_;
 };
 
-/// While it exists, it decides the tunable durations of this thread. Instances nest like scopes. Nothing suspends.
-class DurationOverride {
+/// While it exists, it decides the tunable durations of this thread. Nothing suspends.
+class DurationOverride : public ThreadHook<DurationOverride> {
  public:
-  DurationOverride();
-  virtual ~DurationOverride();
-  DurationOverride(const DurationOverride&) = delete;
-  DurationOverride& operator=(const DurationOverride&) = delete;
-
   /// The duration at `site` now, from `shortest` to `usual`. It is asked only if `shortest` is the smaller one.
   virtual Duration DurationAt(const char* site, Duration usual, Duration shortest) = 0;
-
- private:
-  DurationOverride* outer_;
 };
 
 }  // namespace orrery

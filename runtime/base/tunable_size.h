@@ -2,6 +2,8 @@
 
 #include <cstddef>
 
+#include "runtime/base/thread_hook.h"
+
 namespace orrery {
 
 /// A page, batch or budget size that affects only speed. Production always gets the usual value. Tests lower it to 1, 2
@@ -33,21 +35,13 @@ class TunableSize {
   size_t usual_;
 };
 
-/// While it exists, it decides the tunable sizes of this thread. Instances nest like scopes. Nothing suspends.
-class SizeOverride {
+/// While it exists, it decides the tunable sizes of this thread. Nothing suspends.
+class SizeOverride : public ThreadHook<SizeOverride> {
  public:
-  SizeOverride();
-  virtual ~SizeOverride();
-  SizeOverride(const SizeOverride&) = delete;
-  SizeOverride& operator=(const SizeOverride&) = delete;
-
   /// The size at `site` now; 0 for the usual one.
   virtual size_t SizeAt(const char* site) = 0;
   /// That size changed the result of a call.
   virtual void OnEffect(const char* /*site*/) {}
-
- private:
-  SizeOverride* outer_;
 };
 
 /// Gives every site the same size; 0 gives each its usual one.
