@@ -1,4 +1,5 @@
-orrery_library(orrery_api SOURCES fence.cc key_text.cc keys.cc limits.cc region.cc traffic/key_limits.cc txn_value.cc
+orrery_library(orrery_api SOURCES fence.cc keys/key_text.cc keys/keys.cc limits.cc region.cc traffic/key_limits.cc
+  keys/txn_value.cc
   LIBRARIES orrery_base fmt::fmt PACKAGED)
 orrery_protos(orrery_proto proto/metapb.proto proto/errorpb.proto proto/deadlock.proto proto/kvrpcpb.proto proto/coprocessor.proto)
 # What only TiKV's own clients say.
@@ -21,11 +22,11 @@ orrery_protos(orrery_sql_proto proto/tipb.proto)
 # What every gRPC server is asked.
 orrery_protos(orrery_grpc_proto proto/health.proto proto/reflection.proto)
 orrery_library(orrery_region_proto SOURCES region_proto.cc LIBRARIES orrery_api orrery_proto PACKAGED)
-orrery_test(api_test SOURCES fence_test.cc keys_test.cc limits_test.cc region_test.cc LIBRARIES orrery_api)
+orrery_test(api_test SOURCES fence_test.cc keys/keys_test.cc limits_test.cc region_test.cc LIBRARIES orrery_api)
 
 # Users, roles and what they may do.
-orrery_library(orrery_access_api SOURCES access_policy.cc rights.cc LIBRARIES orrery_api orrery_access_proto)
-orrery_test(orrery_access_api_test SOURCES rights_test.cc LIBRARIES orrery_access_api)
+orrery_library(orrery_access_api SOURCES access/access_policy.cc access/rights.cc LIBRARIES orrery_api orrery_access_proto)
+orrery_test(orrery_access_api_test SOURCES access/rights_test.cc LIBRARIES orrery_access_api)
 
 # The client-facing messages: what clients link.
 orrery_library(orrery_kv_api
@@ -40,7 +41,7 @@ orrery_fuzz_target(orrery_kv_api_fuzz SOURCE fuzz/kv_api_fuzz.cc LIBRARIES orrer
 
 # The messages of the placement driver and of traffic reports.
 orrery_library(orrery_pd_api
-  SOURCES moment.cc pd_admin_api.cc pd_api.cc pd_reports.cc pd_states.cc traffic_api.cc txn_driver_api.cc
+  SOURCES pd/moment.cc pd/pd_admin_api.cc pd/pd_api.cc pd/pd_reports.cc pd/pd_states.cc traffic_api.cc txn_driver_api.cc
   LIBRARIES orrery_api
   PACKAGED)
-orrery_test(orrery_pd_api_test SOURCES text_codecs_test.cc LIBRARIES orrery_pd_api)
+orrery_test(orrery_pd_api_test SOURCES pd/text_codecs_test.cc LIBRARIES orrery_pd_api)

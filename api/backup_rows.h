@@ -14,7 +14,7 @@ namespace orrery {
 
 /// One row of a backup. It does not own its key and value, which point into a block or into the source of the row.
 struct BackupRow {
-  ByteView key;                   ///< In a backup of a cluster, this is the row key (api/keys.h).
+  ByteView key;                   ///< In a backup of a cluster, this is the row key (api/keys/keys.h).
   std::optional<ByteView> value;  ///< Absent if the key was deleted since an earlier layer of the backup.
   uint64_t expires_ms = 0;        ///< The expiry time in milliseconds since 1970; 0 if the row never expires.
 

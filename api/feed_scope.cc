@@ -4,9 +4,9 @@
 
 #include <charconv>
 
+#include "api/keys/txn_key.h"
+#include "api/keys/txn_value.h"
 #include "api/proto/feedpb.pb.h"
-#include "api/txn_key.h"
-#include "api/txn_value.h"
 #include "runtime/base/span_set.h"
 
 namespace orrery {

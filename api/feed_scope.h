@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
-#include "api/keys.h"
-#include "api/moment.h"
+#include "api/keys/keys.h"
+#include "api/pd/moment.h"
 #include "runtime/base/key_span.h"
 
 namespace feedpb {

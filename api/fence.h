@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/timestamp.h"
 #include "runtime/base/bytes.h"
 #include "runtime/base/key_span.h"

@@ -27,7 +27,7 @@ enum class KvMethod : uint16_t {
   kSplit = 40,           ///< SplitRequest, empty response once it is applied; leader only.
 };
 
-/// The placement driver, for stores and clients (api/pd_api.h).
+/// The placement driver, for stores and clients (api/pd/pd_api.h).
 enum class PdMethod : uint16_t {
   kRegister = 64,         ///< Registration; empty answer.
   kStoreHeartbeat = 65,   ///< StoreReport; StoreOrders.
@@ -41,7 +41,7 @@ enum class PdMethod : uint16_t {
   kChangeRegion = 73,  ///< RegionWish; the id of the operator that does it, or 0 if nothing has to be done.
 };
 
-/// The placement driver, for operators (api/pd_admin_api.h).
+/// The placement driver, for operators (api/pd/pd_admin_api.h).
 enum class PdAdminMethod : uint16_t {
   kCancel = 97,             ///< A region's id; empty answer.
   kOperators = 98,          ///< Empty request; OperatorList.
@@ -57,7 +57,7 @@ enum class PdAdminMethod : uint16_t {
   kAdvanceTime = 106,
   /// KeyspaceOverview with its name and number; KeyspaceList as it is then.
   kDeleteKeyspace = 107,
-  // The messages of these are in api/moment.h.
+  // The messages of these are in api/pd/moment.h.
   kJudgeMoment = 108,    ///< Moment; MomentVerdict.
   kKeyspaceLives = 109,  ///< A timestamp; KeyspaceLives, without the keyspaces that were deleted by then.
   kSkipRevisions = 110,  ///< Empty request and answer. etcd's next revision is beyond those of any earlier cluster.
@@ -68,7 +68,7 @@ enum class TxnDriverMethod : uint16_t {
   kWait = 128,     ///< WaitReport; the waits that make a circle with it, or none.
   kGarbage = 129,  ///< GarbageReport; GarbageOrders.
   // These are for diagnosis only, so callers ignore kVersionMismatch.
-  kReportGcBlockers = 130,  ///< Sentences (api/pd_admin_api.h): what blocks collection at the sender; empty answer.
+  kReportGcBlockers = 130,  ///< Sentences (api/pd/pd_admin_api.h): what blocks collection at the sender; empty answer.
   kGcBlockers = 131,        ///< Empty request; Sentences: what blocks collection in the cluster.
 };
 

@@ -41,7 +41,7 @@ struct RegionMember {
   friend bool operator==(const RegionMember&, const RegionMember&) = default;
 };
 
-/// A contiguous part of the key space that one Raft group replicates. Keys are encoded (api/keys.h) and compare as
+/// A contiguous part of the key space that one Raft group replicates. Keys are encoded (api/keys/keys.h) and compare as
 /// bytes.
 struct Region {
   RegionId id;

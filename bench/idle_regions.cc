@@ -18,7 +18,7 @@
 
 #include "raft/kv/data_machine.h"
 #include "raft/kv/raw_store.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"

@@ -11,7 +11,7 @@
 #include <algorithm>
 #include <ctime>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/real/real_process.h"
 #include "runtime/runtime.h"

@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "api/access_policy.h"
+#include "api/access/access_policy.h"
 #include "api/cluster_api.h"
 #include "api/kv_api.h"
 #include "client/caller.h"

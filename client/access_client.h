@@ -9,7 +9,7 @@ namespace orrery {
 
 /// Reads and changes a cluster's users and roles (docs/operate/security.md). Where access control is on, the caller
 /// must be a cluster administrator. All functions suspend, and have the errors of PdClient and AccessDenied
-/// (api/access_denied.h).
+/// (api/access/access_denied.h).
 class AccessClient {
  public:
   /// Which stores have a revision on their disks.

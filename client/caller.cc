@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "client/request_text.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"

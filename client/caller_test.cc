@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "client/pd_client.h"
 #include "client/txn/region_caller.h"
 #include "runtime/clock.h"

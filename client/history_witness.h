@@ -1,6 +1,6 @@
 #pragma once
 
-#include "api/moment.h"
+#include "api/pd/moment.h"
 #include "runtime/base/time.h"
 
 namespace orrery {

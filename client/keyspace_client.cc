@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "api/fence.h"
+#include "api/keys/raw_family.h"
 #include "api/proto/backuppb.pb.h"
-#include "api/raw_family.h"
 #include "client/history_witness.h"
 #include "client/kv_client.h"
 #include "client/pd_client.h"

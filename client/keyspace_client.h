@@ -2,7 +2,7 @@
 
 #include <string_view>
 
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "client/options.h"
 #include "runtime/base/function_ref.h"
 

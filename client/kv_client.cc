@@ -1,6 +1,6 @@
 #include "client/kv_client.h"
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"

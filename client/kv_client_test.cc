@@ -6,7 +6,7 @@
 #include <set>
 #include <vector>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/mutex.h"

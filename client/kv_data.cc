@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "client/kv_client.h"
 #include "client/raw_keys.h"
 #include "runtime/base/probe.h"

@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/kv_api.h"
 #include "runtime/base/ids.h"
 #include "runtime/base/session_window.h"

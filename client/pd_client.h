@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "api/pd_api.h"
+#include "api/pd/pd_api.h"
 #include "api/timestamp.h"
 #include "client/caller.h"
 #include "runtime/fiber/future.h"
@@ -27,7 +27,7 @@ class PdClient {
   /// The first of `count` ids in a row, which nobody else gets.
   Result<uint64_t> GetIds(uint32_t count, Deadline deadline);
   Result<PdOverview> Overview(Deadline deadline);
-  /// Asks for anything else, and decodes the answer: api/pd_admin_api.h says what belongs together.
+  /// Asks for anything else, and decodes the answer: api/pd/pd_admin_api.h says what belongs together.
   template <class Answer>
   Result<Answer> Call(RpcMethod method, const Bytes& request, Deadline deadline) {
     ORRERY_ASSIGN_OR_RETURN(const Bytes answer, Ask(method, request, deadline));

@@ -3,7 +3,7 @@
 #include <optional>
 #include <utility>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/limits.h"
 #include "api/region.h"
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "api/access_denied.h"
-#include "api/keys.h"
+#include "api/access/access_denied.h"
+#include "api/keys/keys.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/retry.h"

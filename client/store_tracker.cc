@@ -1,6 +1,6 @@
 #include "client/store_tracker.h"
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "api/methods.h"
 #include "client/caller.h"
 #include "client/router.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "api/txn_value.h"
+#include "api/keys/txn_value.h"
 #include "client/pd_client.h"
 #include "client/txn/lock_life.h"
 #include "runtime/base/check_range.h"

@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "api/keys/txn_value.h"
 #include "api/limits.h"
-#include "api/txn_value.h"
 #include "embedded/families.h"
 #include "embedded/layout.h"
 #include "runtime/fiber/long_work.h"

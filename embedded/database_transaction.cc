@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <thread>
 
+#include "api/keys/txn_value.h"
 #include "api/limits.h"
-#include "api/txn_value.h"
 #include "embedded/database_impl.h"
 
 namespace orrery {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "embedded/layout.h"
 
 namespace orrery::embedded {

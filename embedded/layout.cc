@@ -1,6 +1,6 @@
 #include "embedded/layout.h"
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 
 namespace orrery::embedded {
 namespace {

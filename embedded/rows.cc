@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "embedded/layout.h"
 #include "runtime/fiber/long_work.h"
 

@@ -1,12 +1,13 @@
 # The placement driver as a value: what its log holds, and what follows from it. No network, no fibers of its own.
 orrery_library(orrery_pd
   SOURCES
-    config.cc records.cc command.cc pd_state.cc pd_machine.cc decisions.cc gc.cc keyspaces.cc settings.cc version_decisions.cc
-    access_decisions.cc timeline.cc timestamp_oracle.cc id_pool.cc resolved_marks.cc
-    shards.cc store_sets.cc topology.cc region_index.cc cluster_view.cc operator.cc operator_safety.cc operators.cc
-    outlook.cc placement.cc repair_queue.cc planner.cc requests.cc coordinator.cc member_plan.cc
-    plan_lost.cc plan_missing.cc plan_down.cc plan_drain.cc plan_surplus.cc plan_labels.cc plan_leaders.cc plan_balance.cc
-    plan_hot.cc plan_merge.cc etcd/etcd_command.cc etcd/etcd_history.cc etcd/etcd_state.cc
+    state/config.cc state/records.cc state/command.cc state/pd_state.cc state/pd_machine.cc decisions.cc gc.cc keyspaces.cc
+    settings.cc version_decisions.cc access_decisions.cc timeline.cc timestamp_oracle.cc id_pool.cc resolved_marks.cc
+    plan/shards.cc plan/store_sets.cc topology.cc region_index.cc cluster_view.cc operator.cc plan/operator_safety.cc operators.cc
+    plan/outlook.cc plan/placement.cc plan/repair_queue.cc plan/planner.cc requests.cc coordinator.cc plan/member_plan.cc
+    plan/plan_lost.cc plan/plan_missing.cc plan/plan_down.cc plan/plan_drain.cc plan/plan_surplus.cc plan/plan_labels.cc
+    plan/plan_leaders.cc plan/plan_balance.cc plan/plan_hot.cc plan/plan_merge.cc etcd/etcd_command.cc etcd/etcd_history.cc
+    etcd/etcd_state.cc
   LIBRARIES orrery_region orrery_access_api orrery_pd_api orrery_api orrery_base)
 # Models of clusters, which tests run for many steps.
 orrery_library(orrery_pd_testing
@@ -14,14 +15,14 @@ orrery_library(orrery_pd_testing
   LIBRARIES orrery_pd orrery_storage_testing)
 orrery_test(orrery_pd_test
   SOURCES
-    records_test.cc region_map_test.cc pd_state_test.cc decisions_test.cc timestamp_oracle_test.cc
-    operators_test.cc planner_test.cc convergence_test.cc
-    member_plan_test.cc policy_test.cc region_index_test.cc resolved_marks_test.cc scale_test.cc timeline_test.cc
+    state/records_test.cc state/region_map_test.cc state/pd_state_test.cc decisions_test.cc timestamp_oracle_test.cc
+    operators_test.cc plan/planner_test.cc plan/convergence_test.cc
+    plan/member_plan_test.cc plan/policy_test.cc region_index_test.cc resolved_marks_test.cc plan/scale_test.cc timeline_test.cc
   LIBRARIES orrery_pd_testing)
 orrery_test(orrery_pd_properties_test
   SOURCES decision_properties_test.cc store_lifecycle_test.cc
   LIBRARIES orrery_pd_testing orrery_pd_service)
-orrery_program(orrery_planner_bench SOURCES planner_bench.cc LIBRARIES orrery_pd_testing)
+orrery_program(orrery_planner_bench SOURCES plan/planner_bench.cc LIBRARIES orrery_pd_testing)
 add_test(NAME orrery_planner_settles COMMAND orrery_planner_bench 60 6000)
 orrery_fuzz_target(orrery_pd_command_fuzz SOURCE fuzz/command_fuzz.cc LIBRARIES orrery_pd)
 

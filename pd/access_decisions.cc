@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <map>
 
-#include "api/access_policy.h"
-#include "api/keys.h"
+#include "api/access/access_policy.h"
+#include "api/keys/keys.h"
 #include "pd/keyspaces.h"
 
 namespace orrery {

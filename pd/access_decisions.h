@@ -1,7 +1,7 @@
 #pragma once
 
 #include "api/proto/accesspb.pb.h"
-#include "pd/pd_state.h"
+#include "pd/state/pd_state.h"
 
 /// Reads and changes the users and roles in PD's state. All functions are pure.
 namespace orrery {

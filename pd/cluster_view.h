@@ -2,11 +2,11 @@
 
 #include <map>
 
-#include "api/pd_reports.h"
-#include "pd/pd_state.h"
+#include "api/pd/pd_reports.h"
 #include "pd/region_activity.h"
 #include "pd/region_index.h"
-#include "pd/region_map.h"
+#include "pd/state/pd_state.h"
+#include "pd/state/region_map.h"
 #include "runtime/base/time.h"
 
 namespace orrery {

@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "pd/operator_safety.h"
+#include "pd/plan/operator_safety.h"
 
 namespace orrery {
 namespace {

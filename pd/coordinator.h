@@ -5,7 +5,7 @@
 
 #include "pd/cluster_view.h"
 #include "pd/operators.h"
-#include "pd/planner.h"
+#include "pd/plan/planner.h"
 
 namespace orrery {
 

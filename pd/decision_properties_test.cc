@@ -4,11 +4,11 @@
 #include <set>
 #include <string>
 
-#include "api/keys.h"
-#include "api/labels.h"
+#include "api/keys/keys.h"
+#include "api/pd/labels.h"
 #include "pd/gc.h"
-#include "pd/operator_safety.h"
-#include "pd/planner.h"
+#include "pd/plan/operator_safety.h"
+#include "pd/plan/planner.h"
 #include "pd/testing/view_builder.h"
 #include "runtime/base/random.h"
 

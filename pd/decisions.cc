@@ -4,7 +4,7 @@
 #include <cctype>
 #include <set>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "raft/region/peer_id.h"
 #include "runtime/base/check_range.h"
 

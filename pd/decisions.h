@@ -3,8 +3,8 @@
 #include <string>
 #include <vector>
 
-#include "api/pd_reports.h"
-#include "pd/pd_state.h"
+#include "api/pd/pd_reports.h"
+#include "pd/state/pd_state.h"
 
 /// What the leader of the placement driver decides before it proposes: each function looks at the applied state and
 /// answers the command that makes the wish true, or an error that names what is wrong with it. A command without

@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "pd/gc.h"
 
 using namespace orrery;

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "pd/pd_state.h"
+#include "pd/state/pd_state.h"
 
 /// How far old versions may be removed. Commands as in pd/decisions.h. Time is that of the placement driver's own
 /// timestamps, in milliseconds since 1970. Pure.

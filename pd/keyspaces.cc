@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 
 namespace orrery {
 namespace {

@@ -3,7 +3,7 @@
 #include <map>
 #include <string>
 
-#include "pd/pd_state.h"
+#include "pd/state/pd_state.h"
 
 /// The keyspaces of a cluster. Their records are only ever added, so that every release applies them alike and no
 /// number is used twice. A keyspace is deleted by adding a record "#NUMBER", which is not a valid name. All functions

@@ -3,8 +3,8 @@
 #include <string>
 #include <vector>
 
-#include "api/pd_instruction.h"
-#include "api/pd_reports.h"
+#include "api/pd/pd_instruction.h"
+#include "api/pd/pd_reports.h"
 #include "runtime/base/ids.h"
 
 namespace orrery {

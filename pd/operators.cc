@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "api/pd_states.h"
+#include "api/pd/pd_states.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/tunable_duration.h"
 

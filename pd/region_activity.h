@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include "api/pd_reports.h"
+#include "api/pd/pd_reports.h"
 #include "runtime/base/time.h"
 
 namespace orrery {

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "api/pd_reports.h"
-#include "pd/region_map.h"
+#include "api/pd/pd_reports.h"
+#include "pd/state/region_map.h"
 #include "pd/topology.h"
 
 namespace orrery {

@@ -1,9 +1,9 @@
 #include "pd/requests.h"
 
-#include "api/leader_rank.h"
-#include "pd/placement.h"
-#include "pd/planner.h"
-#include "pd/rules.h"
+#include "api/pd/leader_rank.h"
+#include "pd/plan/placement.h"
+#include "pd/plan/planner.h"
+#include "pd/plan/rules.h"
 
 namespace orrery {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "pd/cluster_view.h"
 #include "pd/operator.h"
-#include "pd/planner.h"
+#include "pd/plan/planner.h"
 
 /// What people ask of a single region, as operators: orrery ctl region split|transfer|move|scatter. Errors name what is
 /// wrong: kNotFound (no such region or store), kInvalidArgument, kConflict (not as the cluster stands). Pure.

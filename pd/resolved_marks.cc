@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "runtime/base/assert.h"
 
 namespace orrery {

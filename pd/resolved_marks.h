@@ -26,7 +26,7 @@ class ResolvedMarks {
   void VisitAtMost(Timestamp mark, FunctionRef<bool(ByteView, ByteView)> visit) const;
 
   const KeyRangeMap<Timestamp>& by_key() const { return marks_; }
-  /// The number of ranges that Raise has examined so far, a measure of work as in pd/plan_budget.h.
+  /// The number of ranges that Raise has examined so far, a measure of work as in pd/plan/plan_budget.h.
   uint64_t steps() const { return steps_; }
 
  private:

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "runtime/base/random.h"
 
 namespace orrery {

@@ -4,7 +4,7 @@
 
 #include <variant>
 
-#include "api/labels.h"
+#include "api/pd/labels.h"
 #include "pd/decisions.h"
 #include "runtime/base/parse_digits.h"
 

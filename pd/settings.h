@@ -3,7 +3,7 @@
 #include <map>
 #include <string>
 
-#include "pd/pd_state.h"
+#include "pd/state/pd_state.h"
 
 /// Returns the replica count, PdConfig and PdPolicy as text by setting name, for `orrery ctl config`
 /// (docs/operate/placement.md). Pure.

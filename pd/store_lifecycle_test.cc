@@ -13,7 +13,7 @@
 
 #include "pd/cluster_view.h"
 #include "pd/decisions.h"
-#include "pd/outlook.h"
+#include "pd/plan/outlook.h"
 #include "pd/service/pd_leader.h"
 #include "runtime/base/random.h"
 

@@ -2,8 +2,8 @@
 
 #include <cstdint>
 
-#include "api/moment.h"
-#include "pd/pd_state.h"
+#include "api/pd/moment.h"
+#include "pd/state/pd_state.h"
 #include "runtime/base/time.h"
 
 /// Decides which moments belong to the history of a cluster that may have been restored or rolled back

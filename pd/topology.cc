@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "api/labels.h"
+#include "api/pd/labels.h"
 #include "runtime/base/parse_digits.h"
 
 namespace orrery {

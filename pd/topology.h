@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "pd/records.h"
+#include "pd/state/records.h"
 
 namespace orrery {
 

@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "pd/pd_state.h"
+#include "pd/state/pd_state.h"
 
 /// The decisions of PD's leader about the cluster version, in the manner of pd/decisions.h. All functions are pure.
 namespace orrery {

@@ -1,9 +1,9 @@
 #include <algorithm>
 #include <limits>
 
-#include "api/keys.h"
-#include "api/labels.h"
+#include "api/keys/keys.h"
 #include "api/limits.h"
+#include "api/pd/labels.h"
 #include "runtime/base/function_ref.h"
 #include "runtime/base/parse_digits.h"
 #include "server/config_knobs.h"

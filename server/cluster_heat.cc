@@ -1,6 +1,6 @@
 #include "server/cluster_heat.h"
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "server/redis/data/layout.h"
 
 namespace orrery {

@@ -2,7 +2,7 @@
 
 #include <limits>
 
-#include "raft/region/entry.h"
+#include "raft/region/log/entry.h"
 
 namespace orrery {
 namespace {

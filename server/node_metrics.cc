@@ -5,7 +5,7 @@
 #include <map>
 
 #include "pd/service/pd_leader.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/metrics.h"
 #include "runtime/process.h"
 #include "runtime/rpc/rpc_server.h"

@@ -1,6 +1,6 @@
 #include "server/page_access.h"
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "server/store/access/access_control.h"
 
 namespace orrery {

@@ -4,7 +4,7 @@
 
 #include <limits>
 
-#include "api/labels.h"
+#include "api/pd/labels.h"
 #include "runtime/base/parse_digits.h"
 #include "runtime/disk.h"
 #include "server/redis/cluster/door_name.h"

@@ -7,7 +7,7 @@
 
 #include "api/protocol/http/health_pages.h"
 #include "pd/service/pd_leader.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/metrics.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/process.h"

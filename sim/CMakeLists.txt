@@ -14,17 +14,17 @@ add_custom_target(orrery_probe_names
 
 orrery_library(orrery_sim
   SOURCES choices.cc crash_report.cc direction.cc event_log.cc event_queue.cc exit_codes.cc faults.cc fingerprint.cc inside_node.cc
-    link.cc machine_keys.cc node_boot.cc node_clock.cc sim_network.cc sim_node.cc sim_offload.cc sim_probes.cc sim_sizes.cc sim_stream.cc
-    stream_connection.cc trace.cc world.cc world_core.cc world_network.cc ${ORRERY_PROBE_NAMES}
+    net/link.cc machine_keys.cc node_boot.cc node_clock.cc net/sim_network.cc sim_node.cc sim_offload.cc sim_probes.cc
+    sim_sizes.cc net/sim_stream.cc net/stream_connection.cc trace.cc world.cc world_core.cc net/world_network.cc ${ORRERY_PROBE_NAMES}
   LIBRARIES orrery_runtime orrery_encryption orrery_fiber orrery_sim_disk orrery_sim_rocks fmt::fmt)
 add_dependencies(orrery_sim orrery_probe_names)
 
 orrery_library(orrery_sim_echo
-  SOURCES echo_cluster.cc
+  SOURCES echo/echo_cluster.cc
   LIBRARIES orrery_sim)
 
 orrery_test(orrery_sim_test
-  SOURCES network_test.cc parts_test.cc rpc_echo_test.cc stay_put_test.cc stream_test.cc world_test.cc
+  SOURCES net/network_test.cc parts_test.cc echo/rpc_echo_test.cc stay_put_test.cc net/stream_test.cc world_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_sim orrery_sim_echo orrery_rpc)
 
 # runtime/encryption on the simulated disk.
@@ -35,7 +35,7 @@ add_library(orrery_sim_interpose OBJECT interpose/engine_time.cc interpose/os_in
 target_include_directories(orrery_sim_interpose PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(orrery_sim_interpose PUBLIC orrery_sim ${CMAKE_DL_LIBS})
 
-orrery_program(sim-echo SOURCES echo_main.cc LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_sim orrery_sim_echo)
+orrery_program(sim-echo SOURCES echo/echo_main.cc LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_sim orrery_sim_echo)
 
 set(ORRERY_DETERMINISM_FLAGS)
 if(ORRERY_ASAN OR ORRERY_TSAN)

@@ -1,8 +1,8 @@
 #include <algorithm>
 
-#include "sim/link.h"
+#include "sim/net/link.h"
+#include "sim/net/sim_network.h"
 #include "sim/node_boot.h"
-#include "sim/sim_network.h"
 #include "sim/sim_node.h"
 
 namespace orrery::sim {

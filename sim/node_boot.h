@@ -13,10 +13,10 @@
 #include "runtime/process.h"
 #include "runtime/rocks_host.h"
 #include "runtime/runtime.h"
-#include "sim/sim_network.h"
+#include "sim/net/sim_network.h"
+#include "sim/net/sim_stream.h"
 #include "sim/sim_offload.h"
 #include "sim/sim_probes.h"
-#include "sim/sim_stream.h"
 
 namespace orrery::sim {
 

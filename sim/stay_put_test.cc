@@ -10,7 +10,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/log.h"
 #include "runtime/runtime.h"
-#include "sim/echo_cluster.h"
+#include "sim/echo/echo_cluster.h"
 #include "sim/event_log.h"
 #include "sim/world.h"
 

@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "sim/disk/sim_disk.h"
+#include "sim/net/sim_network.h"
+#include "sim/net/sim_stream.h"
+#include "sim/net/stream_connection.h"
 #include "sim/node_boot.h"
-#include "sim/sim_network.h"
 #include "sim/sim_node.h"
-#include "sim/sim_stream.h"
-#include "sim/stream_connection.h"
 
 namespace orrery::sim {
 namespace {

@@ -5,9 +5,9 @@
 #include <cstring>
 
 #include "sim/inside_node.h"
-#include "sim/sim_network.h"
+#include "sim/net/sim_network.h"
+#include "sim/net/sim_stream.h"
 #include "sim/sim_node.h"
-#include "sim/sim_stream.h"
 
 namespace orrery::sim {
 

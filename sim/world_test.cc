@@ -8,7 +8,7 @@
 #include "runtime/node.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
-#include "sim/echo_cluster.h"
+#include "sim/echo/echo_cluster.h"
 #include "sim/event_log.h"
 #include "sim/trace.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "raft/region/changed_regions.h"
+#include "raft/region/store/changed_regions.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/fiber/long_work.h"

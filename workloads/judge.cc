@@ -1,6 +1,6 @@
 #include "workloads/judge.h"
 
-#include "workloads/check/linearizability.h"
+#include "workloads/check/linear/linearizability.h"
 
 namespace orrery {
 

@@ -25,7 +25,7 @@ CURVE_CLIENTS = (1, 8, 64, 256)
 LOAD_BYTES_PER_SECOND = 30_000_000
 BUSY_SCRIPT = "local sum = 0 for i = 1, 20000 do sum = sum + i end return redis.call('INCR', KEYS[1])"
 SHARD_KEYS = ("a", "z")
-SHARD_BORDER = b"x\0\0\0redi\xffs/00/m\0\0\xfd"  # The row key of "redis/00/m" (api/keys.h).
+SHARD_BORDER = b"x\0\0\0redi\xffs/00/m\0\0\xfd"  # The row key of "redis/00/m" (api/keys/keys.h).
 # The rows of the table, by the names of their figures.
 ROWS = {"put/64": "Raw put, 64 clients", "put/1": "Raw put, one client", "txn-put": "One-key commit, 64 clients",
         "regions": "Raw put over 100 regions, 256 clients", "large": "Put of 1 MiB, 4 clients", "load": "kv load, MB",

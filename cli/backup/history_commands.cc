@@ -2,7 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "cli/backup/reporting.h"
 #include "cli/backup/spill_store.h"
 #include "cli/common/exit_code.h"

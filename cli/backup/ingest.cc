@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 
 #include "api/backup_rows.h"
-#include "api/pd_api.h"
-#include "api/pd_states.h"
+#include "api/pd/pd_api.h"
+#include "api/pd/pd_states.h"
 #include "cli/backup/commands.h"
 #include "cli/backup/record_sorter.h"
 #include "cli/backup/reporting.h"

@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <vector>
 
-#include "api/access_policy.h"
+#include "api/access/access_policy.h"
 #include "cli/common/input_file.h"
 #include "runtime/real/directory_sync.h"
 #include "runtime/real/file_descriptor.h"

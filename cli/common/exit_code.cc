@@ -1,6 +1,6 @@
 #include "cli/common/exit_code.h"
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "runtime/base/escape.h"
 
 namespace orrery::cli {

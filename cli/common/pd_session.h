@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "cli/common/commands.h"
 #include "cli/common/session.h"
 #include "client/pd_client.h"
@@ -42,7 +42,7 @@ struct PdSession {
 
   bool json() const { return arguments.session.json; }
   Deadline until() const { return session.until; }
-  /// Asks and decodes: api/pd_admin_api.h.
+  /// Asks and decodes: api/pd/pd_admin_api.h.
   template <class Answer>
   Result<Answer> Ask(RpcMethod method, const Bytes& request = Bytes()) const {
     return pd.Call<Answer>(method, request, session.until);

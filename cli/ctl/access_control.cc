@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "api/access_policy.h"
-#include "api/keys.h"
+#include "api/access/access_policy.h"
+#include "api/keys/keys.h"
 #include "cli/common/checks.h"
 #include "cli/common/input_file.h"
 #include "cli/common/json_bytes.h"

@@ -1,7 +1,7 @@
 #include <CLI/CLI.hpp>
 #include <memory>
 
-#include "api/access_policy.h"
+#include "api/access/access_policy.h"
 #include "cli/common/certificate_files.h"
 #include "cli/common/checks.h"
 #include "cli/common/commands.h"

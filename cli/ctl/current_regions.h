@@ -1,7 +1,7 @@
 #pragma once
 
 #include "client/pd_client.h"
-#include "pd/region_map.h"
+#include "pd/state/region_map.h"
 
 namespace orrery::cli {
 

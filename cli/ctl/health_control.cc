@@ -8,7 +8,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "cli/common/exit_code.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"

@@ -7,7 +7,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/traffic_api.h"
 #include "cli/common/checks.h"
 #include "cli/common/json_bytes.h"

@@ -1,7 +1,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "api/leader_rank.h"
+#include "api/pd/leader_rank.h"
 #include "cli/common/checks.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"

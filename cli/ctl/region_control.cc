@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "api/key_text.h"
-#include "api/keys.h"
+#include "api/keys/key_text.h"
+#include "api/keys/keys.h"
 #include "cli/common/checks.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"

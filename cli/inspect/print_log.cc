@@ -1,7 +1,7 @@
 #include <array>
 
-#include "api/key_text.h"
-#include "api/keys.h"
+#include "api/keys/key_text.h"
+#include "api/keys/keys.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
 #include "cli/inspect/print_rows.h"

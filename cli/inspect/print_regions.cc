@@ -1,6 +1,6 @@
 #include <array>
 
-#include "api/key_text.h"
+#include "api/keys/key_text.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"

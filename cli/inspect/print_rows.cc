@@ -3,7 +3,7 @@
 #include <array>
 #include <ctime>
 
-#include "api/raw_family.h"
+#include "api/keys/raw_family.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
 #include "runtime/base/escape.h"

@@ -2,7 +2,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "cli/common/commands.h"
 #include "cli/common/exit_code.h"
 #include "cli/common/json_bytes.h"

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "api/key_text.h"
-#include "api/keys.h"
+#include "api/keys/key_text.h"
+#include "api/keys/keys.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/table.h"
 #include "runtime/base/hex.h"

@@ -8,7 +8,7 @@
 #include <set>
 #include <thread>
 
-#include "api/labels.h"
+#include "api/pd/labels.h"
 #include "cli/common/certificate_files.h"
 #include "cli/common/checks.h"
 #include "cli/common/cluster_file.h"

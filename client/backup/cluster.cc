@@ -2,8 +2,8 @@
 
 #include <fmt/core.h>
 
-#include "api/pd_admin_api.h"
-#include "api/txn_value.h"
+#include "api/keys/txn_value.h"
+#include "api/pd/pd_admin_api.h"
 #include "client/access_client.h"
 #include "client/caller.h"
 #include "client/kv_client.h"

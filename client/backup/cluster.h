@@ -5,7 +5,7 @@
 
 #include "api/cluster_version.h"
 #include "api/fence.h"
-#include "api/moment.h"
+#include "api/pd/moment.h"
 #include "api/proto/backuppb.pb.h"
 #include "client/backup/copier.h"
 #include "client/pd_client.h"

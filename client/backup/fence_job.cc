@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "client/pd_client.h"
 #include "runtime/fiber/scheduler.h"
 

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "api/backup_rows.h"
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "client/keyspace_client.h"
 #include "client/pd_client.h"
 #include "runtime/base/probe.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <set>
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"

@@ -2,11 +2,11 @@
 
 #include <fmt/core.h>
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "api/backup_rows.h"
+#include "api/keys/raw_family.h"
 #include "api/limits.h"
-#include "api/pd_admin_api.h"
-#include "api/raw_family.h"
+#include "api/pd/pd_admin_api.h"
 #include "client/backup/etcd_keys.h"
 #include "client/backup/fence_job.h"
 #include "client/backup/keyspace_map.h"

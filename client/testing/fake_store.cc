@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "api/kv_api.h"
-#include "api/pd_api.h"
+#include "api/pd/pd_api.h"
 #include "api/timestamp.h"
 #include "client/txn/region_caller.h"
 #include "runtime/clock.h"

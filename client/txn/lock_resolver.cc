@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "api/keys/txn_key.h"
 #include "api/keyspace_context.h"
-#include "api/txn_key.h"
 #include "client/pd_client.h"
 #include "client/txn/failure.h"
 #include "runtime/base/error_site.h"

@@ -6,7 +6,7 @@
 #include <set>
 #include <vector>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/timestamp.h"
 #include "client/txn/region_caller.h"
 #include "runtime/fiber/task_group.h"

@@ -2,7 +2,7 @@
 
 #include <iterator>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/keyspace_context.h"
 #include "client/caller.h"
 #include "client/request_text.h"

@@ -5,7 +5,7 @@
 #include <span>
 #include <vector>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/proto/kvrpcpb.pb.h"
 #include "api/service.h"
 #include "client/options.h"

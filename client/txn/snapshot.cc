@@ -4,7 +4,7 @@
 #include <functional>
 #include <iterator>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "client/txn/failure.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_size.h"

@@ -2,19 +2,21 @@
 find_package(pugixml REQUIRED)
 # What reads and sums every result is optimized: a merge has hundreds of megabytes of them.
 orrery_library(orrery_campaign_results
-  SOURCES ledger.cc matrix.cc matrix_tables.cc results_folder.cc seed_result.cc
+  SOURCES history/ledger.cc report/matrix.cc report/matrix_tables.cc results_folder.cc seed_result.cc
   LIBRARIES orrery_faults)
 orrery_library(orrery_campaign
-  SOURCES campaign.cc campaign_command.cc campaign_setup.cc classify.cc conclusion.cc escape.cc failure_states.cc folders.cc
-    follow_up.cc gaps.cc groups.cc history.cc history_page.cc history_step.cc html_page.cc html_report.cc json_reader.cc
-    junit_report.cc known_failures.cc ledger_file.cc matrix_report.cc merge.cc progress.cc replay_step.cc report_words.cc
-    run_record.cc schedule.cc seed_runner.cc seed_selector.cc shard.cc shrink_step.cc summary.cc text_report.cc verify_fix.cc
-    view_step.cc
+  SOURCES campaign.cc campaign_command.cc campaign_setup.cc classify.cc conclusion.cc report/escape.cc history/failure_states.cc
+    folders.cc follow_up.cc report/gaps.cc groups.cc history/history.cc history/history_page.cc history/history_step.cc
+    report/html_page.cc report/html_report.cc json_reader.cc report/junit_report.cc history/known_failures.cc
+    history/ledger_file.cc report/matrix_report.cc merge.cc progress.cc history/replay_step.cc report/report_words.cc
+    history/run_record.cc schedule.cc seed_runner.cc seed_selector.cc shard.cc shrink_step.cc report/summary.cc
+    report/text_report.cc verify_fix.cc view_step.cc
   LIBRARIES orrery_campaign_results orrery_faults orrery_process orrery_shrink orrery_web_style pugixml::pugixml
   COMMAND)
 orrery_test(orrery_campaign_test
-  SOURCES classify_test.cc failure_states_test.cc groups_test.cc known_failures_test.cc ledger_test.cc matrix_test.cc
-    results_folder_test.cc schedule_test.cc seed_selector_test.cc shard_test.cc summary_test.cc verify_fix_test.cc
+  SOURCES classify_test.cc history/failure_states_test.cc groups_test.cc history/known_failures_test.cc history/ledger_test.cc
+    report/matrix_test.cc results_folder_test.cc schedule_test.cc seed_selector_test.cc shard_test.cc report/summary_test.cc
+    verify_fix_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_campaign)
 
 # The command itself: orrery-sim is made one folder up. Under sanitizers its limits of time and memory mean nothing.
@@ -25,6 +27,6 @@ if(NOT ORRERY_ASAN AND NOT ORRERY_TSAN)
       ${CMAKE_CURRENT_BINARY_DIR}/lab)
   set_tests_properties(orrery_campaign_command_test PROPERTIES TIMEOUT 600)
   add_test(NAME orrery_campaign_history_test
-    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/history_test.py $<TARGET_FILE:orrery-sim>)
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/history/history_test.py $<TARGET_FILE:orrery-sim>)
   set_tests_properties(orrery_campaign_history_test PROPERTIES TIMEOUT 900)
 endif()

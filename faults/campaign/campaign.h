@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "faults/campaign/history.h"
+#include "faults/campaign/history/history.h"
 #include "faults/campaign/schedule.h"
 #include "faults/campaign/shard.h"
 #include "faults/process/worker_pool.h"

@@ -8,7 +8,7 @@
 #include <fstream>
 #include <vector>
 
-#include "faults/campaign/known_failures.h"
+#include "faults/campaign/history/known_failures.h"
 #include "faults/capsule/capsule.h"
 #include "faults/capsule/files.h"
 #include "faults/module/module.h"

@@ -7,7 +7,7 @@
 
 #include "faults/campaign/folders.h"
 #include "faults/campaign/follow_up.h"
-#include "faults/campaign/history_step.h"
+#include "faults/campaign/history/history_step.h"
 #include "faults/capsule/files.h"
 #include "runtime/base/escape.h"
 

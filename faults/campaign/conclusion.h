@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "faults/campaign/history.h"
-#include "faults/campaign/known_failures.h"
-#include "faults/campaign/summary.h"
+#include "faults/campaign/history/history.h"
+#include "faults/campaign/history/known_failures.h"
+#include "faults/campaign/report/summary.h"
 #include "runtime/base/status.h"
 #include "sim/exit_codes.h"
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "faults/campaign/ledger.h"
+#include "faults/campaign/history/ledger.h"
 #include "faults/campaign/shrink_step.h"
 
 namespace orrery::faults {

@@ -11,10 +11,10 @@
 
 #include "faults/campaign/conclusion.h"
 #include "faults/campaign/folders.h"
-#include "faults/campaign/history_step.h"
+#include "faults/campaign/history/history_step.h"
+#include "faults/campaign/report/summary.h"
 #include "faults/campaign/results_folder.h"
 #include "faults/campaign/shard.h"
-#include "faults/campaign/summary.h"
 #include "faults/process/interrupt.h"
 #include "faults/run/count_text.h"
 

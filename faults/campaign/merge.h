@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "faults/campaign/history.h"
+#include "faults/campaign/history/history.h"
 #include "sim/exit_codes.h"
 
 namespace orrery::faults {

@@ -7,8 +7,8 @@
 #include <optional>
 
 #include "faults/campaign/follow_up.h"
+#include "faults/campaign/history/record_json.h"
 #include "faults/campaign/json_reader.h"
-#include "faults/campaign/record_json.h"
 #include "faults/capsule/files.h"
 #include "faults/capsule/plain_text.h"
 #include "runtime/base/assert.h"

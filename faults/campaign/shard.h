@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "faults/campaign/groups.h"
-#include "faults/campaign/run_record.h"
+#include "faults/campaign/history/run_record.h"
 #include "faults/capsule/capsule.h"
 #include "runtime/base/status.h"
 

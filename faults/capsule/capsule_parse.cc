@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "api/labels.h"
+#include "api/pd/labels.h"
 #include "faults/capsule/capsule.h"
 #include "faults/capsule/capsule_check.h"
 #include "faults/scenario/knobs.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "raft/core/conf_state.h"
-#include "raft/region/envelope.h"
+#include "raft/region/store/envelope.h"
 
 namespace orrery::faults {
 

@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-#include "api/labels.h"
+#include "api/pd/labels.h"
 #include "client/upgrade_client.h"
 #include "faults/cluster/needed_voters.h"
 #include "faults/cluster/sim_ports.h"
@@ -19,7 +19,7 @@
 #include "server/node.h"
 #include "server/redis/cluster/door_name.h"
 #include "workloads/access/tenants.h"
-#include "workloads/redis/redelivery_operations.h"
+#include "workloads/redis/operations/redelivery_operations.h"
 
 namespace orrery::faults {
 namespace {

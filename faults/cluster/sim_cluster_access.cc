@@ -1,6 +1,6 @@
 // Access control in a simulated cluster: who has which certificate, and the first users.
 
-#include "api/access_policy.h"
+#include "api/access/access_policy.h"
 #include "client/access_client.h"
 #include "faults/cluster/sim_cluster.h"
 #include "runtime/clock.h"

@@ -3,7 +3,7 @@
 #include <map>
 #include <string>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "client/backup/repository.h"
 #include "faults/history/lineage.h"
 #include "faults/recovery/recovered_cluster.h"

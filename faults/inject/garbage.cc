@@ -2,7 +2,7 @@
 
 #include "api/service.h"
 #include "raft/core/codec.h"
-#include "raft/region/snapshot_message.h"
+#include "raft/region/snapshot/snapshot_message.h"
 #include "runtime/base/assert.h"
 #include "runtime/rpc/rpc_frame.h"
 

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "api/kv_api.h"
-#include "raft/region/envelope.h"
+#include "raft/region/store/envelope.h"
 #include "runtime/base/bytes.h"
 #include "runtime/base/random.h"
 #include "runtime/network.h"

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "raft/core/codec.h"
-#include "raft/region/snapshot_message.h"
+#include "raft/region/snapshot/snapshot_message.h"
 #include "runtime/rpc/rpc_frame.h"
 #include "storage/snapshot_chunk.h"
 

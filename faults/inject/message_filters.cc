@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "raft/region/envelope.h"
+#include "raft/region/store/envelope.h"
 #include "runtime/rpc/rpc_frame.h"
 
 namespace orrery::faults {

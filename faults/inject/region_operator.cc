@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "api/cluster_api.h"
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/region.h"
 #include "client/settings_client.h"
 #include "runtime/base/probe.h"

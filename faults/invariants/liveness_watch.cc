@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "api/txn_key.h"
+#include "api/keys/txn_key.h"
 #include "faults/inject/low_memory.h"
 #include "raft/region/options.h"
 #include "runtime/clock.h"

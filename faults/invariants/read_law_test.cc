@@ -4,7 +4,7 @@
 
 #include "faults/invariants/oracles.h"
 #include "raft/core/raft.h"
-#include "raft/region/envelope.h"
+#include "raft/region/store/envelope.h"
 
 namespace orrery::faults {
 namespace {

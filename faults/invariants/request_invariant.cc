@@ -7,7 +7,7 @@
 
 #include "api/kv_api.h"
 #include "api/methods.h"
-#include "api/pd_api.h"
+#include "api/pd/pd_api.h"
 
 namespace orrery::faults {
 namespace {

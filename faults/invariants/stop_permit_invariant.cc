@@ -6,7 +6,7 @@
 #include <set>
 
 #include "faults/cluster/sim_cluster.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "server/node/store_data.h"
 #include "server/node_layers.h"
 

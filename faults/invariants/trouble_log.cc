@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "api/pd_api.h"
+#include "api/pd/pd_api.h"
 #include "runtime/base/assert.h"
 
 namespace orrery::faults {

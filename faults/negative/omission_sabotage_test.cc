@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "api/methods.h"
-#include "api/pd_admin_api.h"
-#include "api/pd_api.h"
+#include "api/pd/pd_admin_api.h"
+#include "api/pd/pd_api.h"
 #include "faults/negative/sabotaged_run.h"
 
 namespace orrery::faults {

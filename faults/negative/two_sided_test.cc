@@ -11,8 +11,8 @@
 
 #include "api/kv_api.h"
 #include "api/methods.h"
-#include "api/pd_admin_api.h"
-#include "api/pd_api.h"
+#include "api/pd/pd_admin_api.h"
+#include "api/pd/pd_api.h"
 #include "api/proto/coprocessor.pb.h"
 #include "api/proto/feedpb.pb.h"
 #include "api/proto/kvrpcpb.pb.h"

@@ -6,10 +6,10 @@
 #include <optional>
 #include <utility>
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "api/methods.h"
-#include "api/pd_admin_api.h"
-#include "api/pd_api.h"
+#include "api/pd/pd_admin_api.h"
+#include "api/pd/pd_api.h"
 #include "api/proto/accesspb.pb.h"
 #include "api/proto/clusterpb.pb.h"
 #include "api/proto/coprocessor.pb.h"

@@ -6,9 +6,9 @@
 #include <map>
 #include <vector>
 
-#include "raft/region/group_storage.h"
+#include "raft/region/log/group_storage.h"
 #include "raft/region/region_keys.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "sim/disk/sim_disk.h"
 #include "storage/damage_record.h"
 #include "storage/key_codec.h"

@@ -6,7 +6,7 @@
 
 #include "faults/inject/disk_crashes.h"
 #include "faults/recovery/offline_tool.h"
-#include "raft/region/group_storage.h"
+#include "raft/region/log/group_storage.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"

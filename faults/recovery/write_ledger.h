@@ -3,7 +3,7 @@
 #include <map>
 #include <vector>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "faults/cluster/client_host.h"
 #include "server/offline/recovery/plan.h"
 #include "workloads/workload.h"

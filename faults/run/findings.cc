@@ -14,7 +14,7 @@
 #include "raft/kv/raw_value.h"
 #include "raft/region/peer.h"
 #include "raft/region/region_keys.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "server/node/store_data.h"
 #include "server/node_layers.h"
 #include "sim/disk/sim_disk.h"

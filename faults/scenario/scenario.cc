@@ -7,7 +7,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "api/labels.h"
+#include "api/pd/labels.h"
 #include "faults/scenario/placement_shape.h"
 #include "runtime/base/quote.h"
 #include "server/store_config.h"

@@ -8,7 +8,7 @@
 #include "faults/cluster/sim_cluster.h"
 #include "faults/state/state_checker.h"
 #include "faults/trace/promise_ledger.h"
-#include "pd/pd_machine.h"
+#include "pd/state/pd_machine.h"
 #include "server/node/store_data.h"
 #include "server/node/store_protocols.h"
 #include "server/node_layers.h"

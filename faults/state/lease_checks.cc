@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "faults/state/component_checks.h"
-#include "pd/pd_machine.h"
 #include "pd/service/etcd_leader.h"
+#include "pd/state/pd_machine.h"
 #include "runtime/base/probe.h"
 #include "server/node/store_data.h"
 #include "sim/world.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "faults/state/component_checks.h"
-#include "pd/operator_safety.h"
-#include "pd/pd_machine.h"
+#include "pd/plan/operator_safety.h"
+#include "pd/state/pd_machine.h"
 #include "server/node/store_data.h"
 #include "server/node/store_services.h"
 

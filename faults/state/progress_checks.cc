@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "faults/state/component_checks.h"
 #include "faults/trace/promise_ledger.h"
 #include "runtime/base/probe.h"

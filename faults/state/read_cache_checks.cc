@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "faults/state/component_checks.h"
 #include "faults/trace/promise_ledger.h"
 #include "runtime/base/probe.h"

@@ -1,4 +1,4 @@
-// What a store keeps about all of its replicas and logs: raft/region/store.h, storage/committer.h,
+// What a store keeps about all of its replicas and logs: raft/region/store/store.h, storage/committer.h,
 // storage/raft_log/log_store.h.
 
 #include <algorithm>

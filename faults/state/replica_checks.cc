@@ -1,11 +1,11 @@
-// What regions replicate beside their rows: raft/kv/data_machine.h and pd/pd_machine.h.
+// What regions replicate beside their rows: raft/kv/data_machine.h and pd/state/pd_machine.h.
 
 #include <algorithm>
 #include <bit>
 
 #include "faults/state/component_checks.h"
 #include "faults/trace/promise_ledger.h"
-#include "pd/pd_machine.h"
+#include "pd/state/pd_machine.h"
 #include "raft/kv/data_machine.h"
 #include "raft/region/peer.h"
 #include "runtime/base/probe.h"

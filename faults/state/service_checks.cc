@@ -4,7 +4,7 @@
 
 #include "faults/state/component_checks.h"
 #include "faults/state/led_regions.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "server/node/store_services.h"
 #include "txn/leaders.h"
 

@@ -4,7 +4,7 @@
 
 #include <map>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/protocol/request_observer.h"
 #include "client/request_text.h"
 #include "faults/invariants/late_request_invariant.h"

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "api/key_text.h"
-#include "api/keys.h"
+#include "api/keys/key_text.h"
+#include "api/keys/keys.h"
 #include "runtime/base/quote.h"
 #include "workloads/values.h"
 

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/proto/kvrpcpb.pb.h"
 #include "faults/trace/answer_promises.h"
 #include "faults/trace/row_tracer.h"

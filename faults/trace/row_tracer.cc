@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "faults/trace/key_text.h"
 #include "raft/kv/raw_value.h"
 #include "runtime/base/quote.h"

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "faults/trace/key_text.h"
 #include "txn/mvcc/version_key.h"
 

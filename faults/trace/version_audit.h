@@ -16,7 +16,7 @@ namespace orrery::faults {
 
 /// Keeps its own copy of all locks and versions, collected ones too, and reports an anomaly wherever a change or a read
 /// contradicts the transaction protocol. That is usually long before a workload can see a wrong result. Keys are row
-/// keys (api/keys.h). Nothing suspends.
+/// keys (api/keys/keys.h). Nothing suspends.
 class VersionAudit {
  public:
   /// The invariant that anomalies violate. Their kinds are "outcome", "lock", "commit", "read", "feed" and

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "faults/trace/row_tracer.h"
 
 namespace orrery::faults {

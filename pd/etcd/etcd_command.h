@@ -6,7 +6,7 @@
 #include "pd/etcd/etcd_history.h"
 
 /// The formats in which PD's log and rows store the data of etcd's API, with Feature::kEtcd. Numbers are
-/// varints unless noted. The rows are stored next to those of pd/records.h.
+/// varints unless noted. The rows are stored next to those of pd/state/records.h.
 ///
 ///   head    := sequence revision compacted swept
 ///   version := key value (both length-prefixed) create_revision version lease

@@ -13,7 +13,7 @@
 #include "pd/etcd/etcd_limits.h"
 #include "pd/etcd/etcd_validation.h"
 #include "pd/etcd/etcd_watchers.h"
-#include "pd/pd_machine.h"
+#include "pd/state/pd_machine.h"
 #include "runtime/base/hex.h"
 #include "runtime/base/tunable_size.h"
 

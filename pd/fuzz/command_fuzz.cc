@@ -1,7 +1,7 @@
 // libFuzzer target: commands of the placement driver's log, from bytes to state and back.
 
 #include "pd/etcd/etcd_state.h"
-#include "pd/pd_state.h"
+#include "pd/state/pd_state.h"
 #include "runtime/base/assert.h"
 
 using orrery::Bytes;

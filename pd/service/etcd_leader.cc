@@ -11,7 +11,7 @@
 #include "pd/etcd/etcd_lessor.h"
 #include "pd/etcd/etcd_limits.h"
 #include "pd/etcd/etcd_validation.h"
-#include "pd/pd_machine.h"
+#include "pd/state/pd_machine.h"
 #include "pd/timeline.h"
 #include "raft/region/await_confirmation.h"
 #include "runtime/base/probe.h"

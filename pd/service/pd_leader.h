@@ -6,12 +6,12 @@
 #include <set>
 #include <tuple>
 
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "pd/coordinator.h"
 #include "pd/decisions.h"
 #include "pd/id_pool.h"
-#include "pd/pd_state.h"
 #include "pd/service/majority_clock.h"
+#include "pd/state/pd_state.h"
 #include "pd/timestamp_oracle.h"
 #include "raft/region/leadership.h"
 #include "runtime/fiber/mutex.h"
@@ -120,7 +120,7 @@ class PdLeader final : public LeadershipListener {
   Status RemoveStore(StoreId store);
   Result<PdOverview> Overview() const;
 
-  // For people: pd_leader_admin.cc, and api/pd_admin_api.h for what is meant.
+  // For people: pd_leader_admin.cc, and api/pd/pd_admin_api.h for what is meant.
   /// The operator that does it; 0 if nothing has to be done. kNotFound, kConflict and kInvalidArgument name what is
   /// wrong with the wish; kAlreadyExists: something as urgent is being done about the region.
   Result<uint64_t> ChangeRegion(const RegionWish& wish);

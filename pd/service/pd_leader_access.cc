@@ -1,6 +1,6 @@
 // The placement driver's leader as the keeper of users and roles.
 
-#include "api/access_policy.h"
+#include "api/access/access_policy.h"
 #include "pd/access_decisions.h"
 #include "pd/service/pd_leader.h"
 #include "runtime/audit_component.h"

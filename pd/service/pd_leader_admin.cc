@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "pd/gc.h"
 #include "pd/keyspaces.h"
 #include "pd/requests.h"

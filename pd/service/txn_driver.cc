@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "pd/gc.h"
-#include "pd/pd_machine.h"
+#include "pd/state/pd_machine.h"
 #include "raft/region/error_reply.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/metrics.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"

@@ -3,7 +3,7 @@
 #include <set>
 #include <utility>
 
-#include "pd/planner.h"
+#include "pd/plan/planner.h"
 
 namespace orrery::testing {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "api/labels.h"
+#include "api/pd/labels.h"
 #include "pd/decisions.h"
 #include "runtime/base/assert.h"
 

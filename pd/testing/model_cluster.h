@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "pd/coordinator.h"
-#include "pd/pd_state.h"
+#include "pd/state/pd_state.h"
 #include "runtime/base/random.h"
 
 namespace orrery::testing {

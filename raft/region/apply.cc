@@ -1,4 +1,4 @@
-#include "raft/region/entry.h"
+#include "raft/region/log/entry.h"
 #include "raft/region/observer.h"
 #include "raft/region/peer.h"
 #include "runtime/base/probe.h"

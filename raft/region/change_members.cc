@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "raft/region/peer_id.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/change_scope.h"

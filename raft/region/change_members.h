@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "raft/region/envelope.h"
+#include "raft/region/store/envelope.h"
 #include "runtime/base/time.h"
 
 namespace orrery {

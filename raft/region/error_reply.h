@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "api/kv_api.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/rpc/rpc_types.h"
 
 /// Routing information for the replies of a store's services. Nothing here suspends.

@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-#include "raft/region/region_command.h"
+#include "raft/region/log/region_command.h"
 #include "runtime/base/random.h"
 
 namespace orrery {

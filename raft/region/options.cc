@@ -1,6 +1,6 @@
 #include "raft/region/options.h"
 
-#include "raft/region/entry.h"
+#include "raft/region/log/entry.h"
 #include "runtime/base/check_range.h"
 
 namespace orrery {

@@ -1,7 +1,7 @@
 #include "raft/region/peer.h"
 
-#include "raft/region/changed_regions.h"
 #include "raft/region/observer.h"
+#include "raft/region/store/changed_regions.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/error_site.h"
 #include "runtime/base/probe.h"

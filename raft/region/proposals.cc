@@ -1,6 +1,6 @@
 #include "raft/region/proposals.h"
 
-#include "raft/region/entry.h"
+#include "raft/region/log/entry.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/error_site.h"
 #include "runtime/base/probe.h"

@@ -6,8 +6,8 @@
 #include "raft/core/raft.h"
 #include "raft/region/budget.h"
 #include "raft/region/leadership.h"
+#include "raft/region/log/region_command.h"
 #include "raft/region/options.h"
-#include "raft/region/region_command.h"
 #include "runtime/clock.h"
 
 namespace orrery {

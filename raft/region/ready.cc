@@ -1,11 +1,11 @@
 #include <algorithm>
 
 #include "raft/core/invariants.h"
-#include "raft/region/changed_regions.h"
 #include "raft/region/observer.h"
 #include "raft/region/peer.h"
 #include "raft/region/peer_id.h"
-#include "raft/region/transport.h"
+#include "raft/region/store/changed_regions.h"
+#include "raft/region/store/transport.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
 #include "runtime/log.h"

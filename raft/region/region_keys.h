@@ -8,7 +8,7 @@
 
 /// Where raft/region keeps things in the engine. Layouts are frozen: golden test.
 ///
-/// kData, kLock, kWrite:  rows of regions, under their encoded keys (api/keys.h) and nothing else
+/// kData, kLock, kWrite:  rows of regions, under their encoded keys (api/keys/keys.h) and nothing else
 /// kMeta:  "u/cluster"                            what Initialise wrote
 ///         "u/tomb/"    region (8, big-endian)    the largest peer of the region that this store has given up
 ///         "u/machine/" region suffix             rows of the region's state machine beside its range

@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "raft/region/peer.h"
-#include "raft/region/store_contacts.h"
-#include "raft/region/transport.h"
+#include "raft/region/store/store_contacts.h"
+#include "raft/region/store/transport.h"
 #include "runtime/base/probe.h"
 #include "runtime/runtime.h"
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-#include "raft/region/envelope.h"
+#include "raft/region/store/envelope.h"
 #include "runtime/base/ids.h"
 
 namespace orrery {

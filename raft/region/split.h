@@ -4,7 +4,7 @@
 
 #include "api/region.h"
 #include "raft/core/conf_state.h"
-#include "raft/region/region_command.h"
+#include "raft/region/log/region_command.h"
 
 namespace orrery {
 

@@ -4,7 +4,7 @@
 
 #include "api/fence.h"
 #include "api/region.h"
-#include "raft/region/row_portions.h"
+#include "raft/region/log/row_portions.h"
 #include "runtime/base/bytes.h"
 #include "runtime/base/ids.h"
 #include "storage/engine.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"

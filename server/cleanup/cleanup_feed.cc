@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "txn/mvcc/version_key.h"
 
 namespace orrery {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "client/txn/region_caller.h"
 #include "raft/kv/known_time.h"
 #include "runtime/base/probe.h"

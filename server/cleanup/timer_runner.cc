@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/random.h"
 #include "runtime/base/tunable_size.h"

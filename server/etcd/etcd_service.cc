@@ -6,11 +6,11 @@
 #include <charconv>
 #include <utility>
 
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "api/protocol/http/health_pages.h"
 #include "client/pd_client.h"
 #include "pd/gc.h"
-#include "pd/pd_machine.h"
+#include "pd/state/pd_machine.h"
 #include "raft/region/peer.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"

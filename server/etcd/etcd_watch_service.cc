@@ -7,7 +7,7 @@
 #include "api/etcd_version.h"
 #include "pd/etcd/etcd_limits.h"
 #include "pd/etcd/etcd_watchers.h"
-#include "pd/pd_machine.h"
+#include "pd/state/pd_machine.h"
 #include "raft/region/peer.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/probe.h"

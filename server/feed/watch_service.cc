@@ -1,6 +1,6 @@
 #include "server/feed/watch_service.h"
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "api/proto/feedpb.pb.h"
 #include "client/keyspace_client.h"
 #include "client/pd_client.h"

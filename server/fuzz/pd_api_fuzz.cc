@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <tuple>
 
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "server/store/known_cluster.h"
 
 namespace orrery {

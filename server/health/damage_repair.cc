@@ -5,8 +5,8 @@
 
 #include "client/pd_client.h"
 #include "client/settings_client.h"
-#include "pd/config.h"
-#include "raft/region/store.h"
+#include "pd/state/config.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/parse_digits.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"

@@ -9,7 +9,7 @@
 #include <set>
 #include <utility>
 
-#include "api/pd_reports.h"
+#include "api/pd/pd_reports.h"
 #include "runtime/base/escape.h"
 #include "server/health/replica_census.h"
 #include "server/health/unfinished_work.h"

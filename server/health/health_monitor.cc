@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "api/kv_api.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/metrics.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"

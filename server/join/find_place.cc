@@ -7,8 +7,8 @@
 #include <optional>
 #include <utility>
 
-#include "api/access_denied.h"
-#include "api/access_policy.h"
+#include "api/access/access_denied.h"
+#include "api/access/access_policy.h"
 #include "api/kv_api.h"
 #include "api/protocol/http/health_pages.h"
 #include "api/protocol/http/http_door.h"

@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "client/admin_client.h"
 #include "client/await_serving.h"
 #include "client/caller.h"

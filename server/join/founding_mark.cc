@@ -1,6 +1,6 @@
 #include "server/join/founding_mark.h"
 
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/disk.h"
 #include "runtime/offload.h"
 #include "runtime/rpc/rpc_server.h"

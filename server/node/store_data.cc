@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "pd/pd_machine.h"
+#include "pd/state/pd_machine.h"
 #include "raft/kv/data_machine.h"
 #include "runtime/address_book.h"
 #include "runtime/runtime.h"

@@ -9,7 +9,7 @@
 #include "pd/service/majority_clock.h"
 #include "raft/kv/known_time.h"
 #include "raft/kv/raw_store.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/fiber/task_group.h"
 #include "server/store/access/access_control.h"
 #include "server/store/admission.h"

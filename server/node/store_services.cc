@@ -1,7 +1,7 @@
 #include "server/node/store_services.h"
 
 #include "api/feed_scope.h"
-#include "api/raw_family.h"
+#include "api/keys/raw_family.h"
 #include "raft/region/observer.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"

@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "client/caller.h"
 #include "runtime/base/hex.h"
 #include "runtime/base/parse_digits.h"

@@ -5,7 +5,7 @@
 
 #include "client/caller.h"
 #include "client/pd_client.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/address_book.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"

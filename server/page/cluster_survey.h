@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "api/cluster_api.h"
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "server/cluster_heat.h"
 
 namespace orrery {

@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "runtime/base/escape.h"
 #include "runtime/fiber/long_work.h"
 

@@ -1,8 +1,8 @@
 #include "server/store/admin_service.h"
 
-#include "pd/pd_machine.h"
+#include "pd/state/pd_machine.h"
 #include "raft/region/change_members.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/fiber/future.h"
 #include "server/store/disk_watch.h"
 #include "server/store/region_service.h"

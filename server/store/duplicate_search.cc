@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "api/kv_api.h"
-#include "api/pd_api.h"
+#include "api/pd/pd_api.h"
 #include "client/caller.h"
 #include "client/inspect.h"
 #include "runtime/address_book.h"

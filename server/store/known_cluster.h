@@ -3,7 +3,7 @@
 #include <optional>
 #include <vector>
 
-#include "api/pd_api.h"
+#include "api/pd/pd_api.h"
 
 namespace orrery {
 

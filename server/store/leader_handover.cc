@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"

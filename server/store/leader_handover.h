@@ -21,7 +21,7 @@ struct Runtime;
 bool IsCaughtUp(const Peer& peer, PeerId member);
 
 /// Transfers the store's leaderships, including that of PD, to voters on stores with a lower leader rank
-/// (api/leader_rank.h). It works without PD. Owned by the node.
+/// (api/pd/leader_rank.h). It works without PD. Owned by the node.
 class LeaderHandover {
  public:
   /// The delay before a new leader transfers its leadership, and before a failed transfer is retried. Writes wait

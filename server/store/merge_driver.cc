@@ -4,7 +4,7 @@
 
 #include "client/caller.h"
 #include "client/pd_client.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"

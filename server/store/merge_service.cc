@@ -1,6 +1,6 @@
 #include "server/store/merge_service.h"
 
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/fiber/future.h"
 #include "runtime/rpc/rpc_server.h"
 

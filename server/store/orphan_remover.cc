@@ -4,7 +4,7 @@
 
 #include "api/kv_api.h"
 #include "client/pd_client.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/base/tunable_size.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "pd/service/pd_leader.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "pd/member_plan.h"
+#include "pd/plan/member_plan.h"
 #include "runtime/base/ids.h"
 #include "runtime/base/time.h"
 #include "runtime/fiber/task.h"

@@ -1,6 +1,6 @@
 #include "server/store/process_service.h"
 
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/address_book.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"

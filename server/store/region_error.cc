@@ -4,7 +4,7 @@
 
 #include "api/region_proto.h"
 #include "raft/region/error_reply.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/tunable_size.h"
 
 namespace orrery {

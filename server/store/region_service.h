@@ -5,7 +5,7 @@
 #include "api/kv_api.h"
 #include "raft/kv/known_time.h"
 #include "raft/region/error_reply.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/rpc/rpc_server.h"
 
 namespace orrery {

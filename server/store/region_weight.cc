@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 
 namespace orrery {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "storage/testing/model_engine.h"
 #include "txn/mvcc/version_key.h"
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "api/fence.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "server/store/leader_handover.h"
 
 namespace orrery {

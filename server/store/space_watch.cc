@@ -4,7 +4,7 @@
 
 #include "api/cluster_api.h"
 #include "client/caller.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/disk.h"

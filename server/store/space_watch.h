@@ -3,7 +3,7 @@
 #include <map>
 #include <optional>
 
-#include "api/pd_reports.h"
+#include "api/pd/pd_reports.h"
 #include "runtime/base/status.h"
 #include "runtime/base/time.h"
 #include "runtime/fiber/task.h"

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "raft/kv/known_time.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"

@@ -8,7 +8,7 @@
 
 #include "client/pd_client.h"
 #include "raft/kv/known_time.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/fiber/mutex.h"
 #include "runtime/fiber/task.h"
 #include "runtime/fiber/task_group.h"

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "api/leader_rank.h"
+#include "api/pd/leader_rank.h"
 #include "runtime/fiber/mutex.h"
 #include "runtime/fiber/task.h"
 #include "server/store/slow_verdict.h"
@@ -21,8 +21,8 @@ inline constexpr char kMaintenanceFile[] = "MAINTENANCE";
 /// Suspends.
 Result<bool> IsInMaintenance(Runtime& runtime);
 
-/// Computes the store's leader rank (api/leader_rank.h), and answers ClusterMethod::kMaintenance. Owned by the node. No
-/// public function suspends.
+/// Computes the store's leader rank (api/pd/leader_rank.h), and answers ClusterMethod::kMaintenance. Owned by the node.
+/// No public function suspends.
 class StoreFitness {
  public:
   /// The dependencies, which must outlive this object.

@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include "client/inspect.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/address_book.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/counted.h"

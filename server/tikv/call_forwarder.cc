@@ -6,7 +6,7 @@
 
 #include "api/cluster_api.h"
 #include "client/caller.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/mutex.h"

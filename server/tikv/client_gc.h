@@ -1,6 +1,6 @@
 #pragma once
 
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "api/proto/tikvpb.pb.h"
 #include "api/service.h"
 #include "runtime/base/function_ref.h"

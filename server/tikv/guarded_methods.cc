@@ -2,7 +2,7 @@
 
 #include <google/protobuf/descriptor.h>
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "server/store/access/access_control.h"
 #include "server/tikv/declared_methods.h"
 

@@ -4,7 +4,7 @@
 
 #include "client/pd_client.h"
 #include "pd/id_pool.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/future.h"
 #include "runtime/fiber/retry.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "client/pd_client.h"
 #include "client/transaction.h"
 #include "runtime/base/probe.h"

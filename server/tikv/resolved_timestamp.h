@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/timestamp.h"
 #include "runtime/base/ids.h"
 #include "runtime/base/time.h"

@@ -2,7 +2,7 @@
 
 #include <string_view>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/proto/errorpb.pb.h"
 #include "api/proto/metapb.pb.h"
 #include "api/region.h"
@@ -10,7 +10,7 @@
 namespace orrery {
 
 /// What TiKV's clients take the key space for. A client of API V1 knows either raw or transactional data, and nothing
-/// beside it; one of V2 knows it as it is (api/keys.h).
+/// beside it; one of V2 knows it as it is (api/keys/keys.h).
 enum class TikvApi : uint8_t { kTransactional, kRaw, kV2 };
 
 /// Keys as clients and the placement driver exchange them: of raw clients of V1 bare, of transactional ones encoded,

@@ -1,13 +1,13 @@
 #pragma once
 
-#include "api/pd_reports.h"
+#include "api/pd/pd_reports.h"
 #include "api/proto/etcdserverpb.pb.h"
 #include "api/proto/keyspacepb.pb.h"
 #include "api/proto/meta_storagepb.pb.h"
 #include "api/proto/pdpb.pb.h"
 #include "api/protocol/grpc/grpc_methods.h"
 #include "api/protocol/http/http_message.h"
-#include "pd/pd_state.h"
+#include "pd/state/pd_state.h"
 #include "server/store_config.h"
 #include "server/tikv/serve_in_order.h"
 #include "server/tikv/tikv_keys.h"

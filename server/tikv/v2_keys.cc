@@ -4,7 +4,7 @@
 #include <optional>
 #include <string_view>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "runtime/base/bytes.h"
 #include "runtime/base/function_ref.h"
 

@@ -2,7 +2,7 @@
 
 #include <google/protobuf/message.h>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 
 /// Transactional clients of API V2 send every key with its mode and keyspace in front, and expect it so in answers. The
 /// transactional service knows the keys without, and the keyspace by the request's context.

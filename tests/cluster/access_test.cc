@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "api/access_denied.h"
-#include "api/pd_admin_api.h"
+#include "api/access/access_denied.h"
+#include "api/pd/pd_admin_api.h"
 #include "api/proto/tikvpb.pb.h"
 #include "client/manual_transaction.h"
 #include "client/transaction.h"

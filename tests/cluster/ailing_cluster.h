@@ -6,7 +6,7 @@
 #include <set>
 
 #include "api/cluster_api.h"
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "faults/cluster/sim_cluster.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"

@@ -6,7 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "tests/cluster/cluster_fixture.h"
 
 namespace orrery {

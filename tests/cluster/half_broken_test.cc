@@ -1,5 +1,5 @@
 #include "faults/inject/message_filters.h"
-#include "raft/region/snapshot_message.h"
+#include "raft/region/snapshot/snapshot_message.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "tests/cluster/ailing_cluster.h"

@@ -12,7 +12,7 @@
 #include "faults/cluster/sim_cluster.h"
 #include "faults/cluster/sim_ports.h"
 #include "raft/core/codec.h"
-#include "raft/region/snapshot_message.h"
+#include "raft/region/snapshot/snapshot_message.h"
 #include "runtime/fiber/slice_limit.h"
 #include "server/node/store_data.h"
 #include "server/node/store_services.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "api/cluster_api.h"
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "faults/cluster/sim_cluster.h"
 #include "pd/service/pd_leader.h"
 #include "server/node/store_data.h"

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "client/settings_client.h"
 #include "client/upgrade_client.h"
 #include "runtime/clock.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "runtime/base/random.h"
 #include "tests/cluster/ailing_cluster.h"
 

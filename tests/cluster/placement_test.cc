@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "cli/ctl/current_regions.h"
 #include "client/transaction.h"
 #include "faults/cluster/client_host.h"

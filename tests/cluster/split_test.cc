@@ -1,9 +1,9 @@
 #include <doctest/doctest.h>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "faults/cluster/client_host.h"
 #include "raft/core/codec.h"
-#include "raft/region/snapshot_message.h"
+#include "raft/region/snapshot/snapshot_message.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "tests/cluster/cluster_fixture.h"

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "faults/cluster/client_host.h"
 #include "pd/timestamp_oracle.h"
 #include "runtime/rpc/rpc_client.h"

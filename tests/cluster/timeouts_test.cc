@@ -8,7 +8,7 @@
 #include "api/limits.h"
 #include "faults/cluster/sim_cluster.h"
 #include "raft/core/codec.h"
-#include "raft/region/envelope.h"
+#include "raft/region/store/envelope.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "tests/cluster/cluster_fixture.h"

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/rpc/rpc_client.h"

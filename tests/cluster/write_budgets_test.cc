@@ -5,7 +5,7 @@
 
 #include "client/upgrade_client.h"
 #include "raft/core/codec.h"
-#include "raft/region/envelope.h"
+#include "raft/region/store/envelope.h"
 #include "server/node/store_data.h"
 #include "server/node_layers.h"
 #include "storage/store_directory.h"

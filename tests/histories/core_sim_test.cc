@@ -15,7 +15,7 @@
 #include "runtime/runtime.h"
 #include "sim/world.h"
 #include "storage/testing/sim_harness.h"
-#include "workloads/check/isolation.h"
+#include "workloads/check/isolation/isolation.h"
 
 // An embedded database in the simulated world: clients in its process append to lists in transactions, while the
 // process is killed, the power goes and the disk fails. What they saw must be an order of all transactions, nothing

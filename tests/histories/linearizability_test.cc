@@ -3,7 +3,7 @@
 #include "raft/kv/raw_value.h"
 #include "raft/kv/testing/fake_cluster.h"
 #include "raft/region/region_keys.h"
-#include "workloads/check/linearizability.h"
+#include "workloads/check/linear/linearizability.h"
 
 // Clients write, compare, repeat themselves and give up, while terms are lost, commands refused, regions split and old
 // leaders go on answering. Whatever they hear must have one order that explains it, and replicas must end up equal.

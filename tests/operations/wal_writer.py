@@ -25,7 +25,7 @@ def prefixed(data):
 
 
 def row_key(mode, key, keyspace=0):
-    """api/keys.h"""
+    """api/keys/keys.h"""
     plain = mode + keyspace.to_bytes(3, "big") + key
     groups = [plain[at:at + 8] for at in range(0, len(plain) + 1, 8)]
     return b"".join(group.ljust(8, b"\0") + bytes([247 + len(group)]) for group in groups)

@@ -2,7 +2,7 @@
 
 #include <bit>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "runtime/base/assert.h"
 #include "txn/coprocessor/decimal.h"
 

@@ -53,7 +53,7 @@ struct Refusal {
 /// What a command does to one key.
 using RowChanges = std::vector<RowChange>;
 
-// The changes that commands are made of. The rows of a transaction's own key: `row_key` as in api/keys.h.
+// The changes that commands are made of. The rows of a transaction's own key: `row_key` as in api/keys/keys.h.
 RowChange PutLock(ByteView row_key, const LockRecord& lock);
 RowChange RemoveLock(ByteView row_key);
 RowChange PutCommit(ByteView row_key, const Version& version);

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <deque>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "storage/range_export.h"
 #include "storage/testing/sim_harness.h"
 #include "txn/mvcc/scan.h"

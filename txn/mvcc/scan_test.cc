@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "runtime/base/random.h"
 #include "storage/testing/model_engine.h"
 #include "txn/decide/refusal.h"

@@ -1,6 +1,6 @@
 #include "txn/mvcc/version_key.h"
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 
 namespace orrery::txn {
 namespace {

@@ -3,7 +3,7 @@
 #include "api/timestamp.h"
 #include "runtime/base/bytes.h"
 
-/// Where the versions of a transactional key stand. The row key (api/keys.h) alone is the key of its lock, in
+/// Where the versions of a transactional key stand. The row key (api/keys/keys.h) alone is the key of its lock, in
 /// ColumnFamily::kLock. A commit record, in kWrite, has the commit timestamp behind the row key, a long value, in
 /// kData, the start timestamp of the transaction that wrote it: each inverted and big-endian, so that newer versions
 /// come first.

@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "api/access_denied.h"
-#include "api/pd_admin_api.h"
+#include "api/access/access_denied.h"
+#include "api/pd/pd_admin_api.h"
 #include "api/protocol/http/http_fetch.h"
 #include "client/access_client.h"
 #include "client/keyspace_client.h"

@@ -11,7 +11,7 @@
 #include "workloads/access/revocation_rounds.h"
 #include "workloads/access/tenants.h"
 #include "workloads/admin/admin_workload.h"
-#include "workloads/redis/restricted_operations.h"
+#include "workloads/redis/operations/restricted_operations.h"
 #include "workloads/requests/episode_runner.h"
 
 namespace orrery {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <memory>
 
-#include "api/access_denied.h"
-#include "api/access_policy.h"
+#include "api/access/access_denied.h"
+#include "api/access/access_policy.h"
 #include "api/proto/etcdserverpb.pb.h"
 #include "client/access_client.h"
 #include "client/keyspace_client.h"

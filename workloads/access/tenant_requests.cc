@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "client/access_client.h"
 #include "client/kv_client.h"
 #include "client/manual_transaction.h"

@@ -1,9 +1,9 @@
 #include "workloads/access/tenants.h"
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/random.h"
-#include "workloads/redis/restricted_operations.h"
+#include "workloads/redis/operations/restricted_operations.h"
 #include "workloads/requests/granted_areas.h"
 
 namespace orrery {

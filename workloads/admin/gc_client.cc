@@ -2,7 +2,7 @@
 
 #include <charconv>
 
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "api/proto/etcdserverpb.pb.h"
 #include "api/proto/pdpb.pb.h"
 #include "api/proto/tikvpb.pb.h"

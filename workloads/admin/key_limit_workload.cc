@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "client/kv_client.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"

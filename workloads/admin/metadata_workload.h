@@ -4,7 +4,7 @@
 #include <set>
 #include <string>
 
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "workloads/admin/admin_workload.h"
 #include "workloads/timestamp_workload.h"
 

@@ -4,7 +4,7 @@
 #include <iterator>
 #include <map>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/proto/pdpb.pb.h"
 #include "api/region_proto.h"
 #include "client/pd_client.h"

@@ -4,7 +4,7 @@
 #include <span>
 #include <vector>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "workloads/admin/admin_workload.h"
 #include "workloads/admin/region_audit.h"
 

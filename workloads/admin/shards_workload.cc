@@ -4,8 +4,8 @@
 #include <set>
 #include <string>
 
-#include "api/labels.h"
-#include "api/pd_admin_api.h"
+#include "api/pd/labels.h"
+#include "api/pd/pd_admin_api.h"
 #include "client/pd_client.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"

@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "api/proto/etcdserverpb.pb.h"
 #include "api/proto/pdpb.pb.h"
 #include "client/pd_client.h"

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "runtime/base/random.h"
 #include "workloads/admin/cluster_observer.h"
 #include "workloads/admin/pd_gateway.h"

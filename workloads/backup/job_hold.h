@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "runtime/base/time.h"
 
 namespace orrery {

@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "runtime/base/span_set.h"
 
 namespace orrery {

@@ -1,38 +1,38 @@
 orrery_library(orrery_check
   SOURCES
-    balance_writes.cc
+    isolation/balance_writes.cc
     check_command.cc
     counter_law.cc
-    cycle_search.cc
+    isolation/cycle_search.cc
     cycle_svg.cc
-    dependency_graph.cc
+    isolation/dependency_graph.cc
     edn.cc
     history.cc
     history_builder.cc
     history_edn.cc
     history_json.cc
-    inference.cc
-    isolation.cc
+    isolation/inference.cc
+    isolation/isolation.cc
     law_parts.cc
     laws.cc
-    list_append.cc
-    order_edges.cc
-    ordered_graph.cc
-    rw_register.cc
+    isolation/list_append.cc
+    isolation/order_edges.cc
+    isolation/ordered_graph.cc
+    isolation/rw_register.cc
     txn_index.cc
-    version_order.cc
-    write_order_search.cc
-    linear_search.cc
-    linear_witness.cc
-    linearizability.cc
-    partition.cc
+    isolation/version_order.cc
+    isolation/write_order_search.cc
+    linear/linear_search.cc
+    linear/linear_witness.cc
+    linear/linearizability.cc
+    linear/partition.cc
     processless_history.cc
-    queue_model.cc
-    register_model.cc
-    register_zones.cc
+    linear/queue_model.cc
+    linear/register_model.cc
+    linear/register_zones.cc
     report.cc
-    set_model.cc
-    state_table.cc
+    linear/set_model.cc
+    linear/state_table.cc
     value.cc
   LIBRARIES orrery_base orrery_posix nlohmann_json::nlohmann_json)
 
@@ -59,24 +59,24 @@ orrery_program(orrery-check-agreement SOURCES proof/agreement_main.cc LIBRARIES 
 orrery_test(orrery_check_test
   SOURCES
     agreement_test.cc
-    balance_writes_test.cc
+    isolation/balance_writes_test.cc
     check_command_test.cc
-    cycle_search_test.cc
+    isolation/cycle_search_test.cc
     history_file_test.cc
     laws_test.cc
     origin_test.cc
-    planted_branches_test.cc
-    planted_registers_test.cc
-    planted_test.cc
+    isolation/planted_branches_test.cc
+    isolation/planted_registers_test.cc
+    isolation/planted_test.cc
     published_test.cc
-    reference_store_test.cc
+    isolation/reference_store_test.cc
     report_test.cc
-    search_limits_test.cc
+    linear/search_limits_test.cc
     witness_words_test.cc
-    write_order_search_test.cc
-    linear_branches_test.cc
-    linear_search_test.cc
-    linearizability_test.cc
+    isolation/write_order_search_test.cc
+    linear/linear_branches_test.cc
+    linear/linear_search_test.cc
+    linear/linearizability_test.cc
   LIBRARIES orrery_check_proof
   ALONE)  # ci/checkers links it again with mutants.
 

@@ -14,9 +14,9 @@
 #include "runtime/real/whole_file.h"  // lint: allow(include) a command, not node code
 #include "workloads/check/history_edn.h"
 #include "workloads/check/history_json.h"
-#include "workloads/check/isolation.h"
+#include "workloads/check/isolation/isolation.h"
 #include "workloads/check/laws.h"
-#include "workloads/check/linearizability.h"
+#include "workloads/check/linear/linearizability.h"
 
 namespace orrery::check {
 

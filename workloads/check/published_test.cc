@@ -11,8 +11,8 @@
 
 #include <vector>
 
-#include "workloads/check/isolation.h"
-#include "workloads/check/linearizability.h"
+#include "workloads/check/isolation/isolation.h"
+#include "workloads/check/linear/linearizability.h"
 
 namespace orrery::check {
 namespace {

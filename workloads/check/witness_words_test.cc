@@ -4,8 +4,8 @@
 #include <string>
 
 #include "workloads/check/history_json.h"
-#include "workloads/check/isolation.h"
-#include "workloads/check/linearizability.h"
+#include "workloads/check/isolation/isolation.h"
+#include "workloads/check/linear/linearizability.h"
 
 namespace orrery::check {
 namespace {

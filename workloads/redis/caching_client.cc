@@ -12,8 +12,8 @@
 #include "runtime/runtime.h"
 #include "server/redis/data/layout.h"
 #include "workloads/admin/cluster_observer.h"
-#include "workloads/redis/cache_bounds.h"
 #include "workloads/redis/command_grammar.h"
+#include "workloads/redis/operations/cache_bounds.h"
 
 namespace orrery {
 namespace {

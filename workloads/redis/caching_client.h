@@ -7,8 +7,8 @@
 #include <string>
 
 #include "workloads/admin/undisturbed.h"
-#include "workloads/redis/command_operations.h"
 #include "workloads/redis/link.h"
+#include "workloads/redis/operations/command_operations.h"
 #include "workloads/redis/reference.h"
 
 namespace orrery {

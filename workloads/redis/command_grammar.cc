@@ -10,7 +10,7 @@
 #include "server/redis/commands/arguments.h"
 #include "server/redis/session/all_commands.h"
 #include "workloads/redis/command_patterns.h"
-#include "workloads/redis/payload_draws.h"
+#include "workloads/redis/operations/payload_draws.h"
 
 namespace orrery {
 namespace {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "runtime/base/random.h"
-#include "workloads/redis/keyspace_invariant.h"
+#include "workloads/redis/invariants/keyspace_invariant.h"
 #include "workloads/redis/link.h"
 #include "workloads/redis/redis_user.h"
 #include "workloads/redis/watch_model.h"

@@ -12,8 +12,8 @@
 #include "server/redis/testing/service_fixture.h"
 #include "workloads/redis/command_grammar.h"
 #include "workloads/redis/command_patterns.h"
+#include "workloads/redis/invariants/row_check.h"
 #include "workloads/redis/keyspace_client.h"
-#include "workloads/redis/row_check.h"
 
 // CommandGrammar against one Redis service without faults, on the embedded engine and on a fake cluster, with usual and
 // small sizes, with and without access control. ORRERY_SEEDS says how many seeds to run, from ORRERY_FIRST_SEED on.

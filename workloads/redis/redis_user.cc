@@ -4,7 +4,7 @@
 
 #include "server/redis/data/layout.h"
 #include "workloads/redis/command_grammar.h"
-#include "workloads/redis/row_check.h"
+#include "workloads/redis/invariants/row_check.h"
 #include "workloads/requests/grant_model.h"
 
 namespace orrery {

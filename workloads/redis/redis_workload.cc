@@ -12,8 +12,8 @@
 #include "workloads/admin/cluster_observer.h"
 #include "workloads/check/laws.h"
 #include "workloads/judge.h"
-#include "workloads/redis/broadcast_check.h"
-#include "workloads/redis/wakeup_check.h"
+#include "workloads/redis/invariants/broadcast_check.h"
+#include "workloads/redis/invariants/wakeup_check.h"
 
 namespace orrery {
 namespace {

@@ -8,17 +8,17 @@
 
 #include "api/protocol/resp/redis_visit.h"
 #include "workloads/recording_workload.h"
-#include "workloads/redis/board_law.h"
-#include "workloads/redis/cache_operations.h"
-#include "workloads/redis/command_operations.h"
-#include "workloads/redis/group_operations.h"
-#include "workloads/redis/large_value_operations.h"
-#include "workloads/redis/lock_law.h"
-#include "workloads/redis/queue_law.h"
-#include "workloads/redis/redelivery_operations.h"
-#include "workloads/redis/script_operations.h"
-#include "workloads/redis/sequential_operations.h"
-#include "workloads/redis/shelf_law.h"
+#include "workloads/redis/invariants/board_law.h"
+#include "workloads/redis/invariants/lock_law.h"
+#include "workloads/redis/invariants/queue_law.h"
+#include "workloads/redis/invariants/shelf_law.h"
+#include "workloads/redis/operations/cache_operations.h"
+#include "workloads/redis/operations/command_operations.h"
+#include "workloads/redis/operations/group_operations.h"
+#include "workloads/redis/operations/large_value_operations.h"
+#include "workloads/redis/operations/redelivery_operations.h"
+#include "workloads/redis/operations/script_operations.h"
+#include "workloads/redis/operations/sequential_operations.h"
 
 namespace orrery {
 

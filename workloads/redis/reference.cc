@@ -8,7 +8,7 @@
 #include "server/redis/commands/collections/hash.h"
 #include "server/redis/commands/shared.h"
 #include "server/redis/session/all_commands.h"
-#include "workloads/redis/row_check.h"
+#include "workloads/redis/invariants/row_check.h"
 
 namespace orrery {
 namespace {

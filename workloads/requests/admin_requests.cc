@@ -6,8 +6,8 @@
 
 #include "api/cluster_api.h"
 #include "api/kv_api.h"
-#include "api/moment.h"
-#include "api/pd_admin_api.h"
+#include "api/pd/moment.h"
+#include "api/pd/pd_admin_api.h"
 #include "api/proto/accesspb.pb.h"
 #include "api/proto/backuppb.pb.h"
 #include "api/proto/feedpb.pb.h"

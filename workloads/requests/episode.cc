@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "api/cluster_version.h"
+#include "api/keys/raw_family.h"
+#include "api/keys/txn_key.h"
 #include "api/kv_api.h"
 #include "api/limits.h"
-#include "api/raw_family.h"
-#include "api/txn_key.h"
 #include "client/pd_client.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/span_set.h"

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "workloads/requests/message_fields.h"
 
 namespace orrery {

@@ -5,7 +5,7 @@
 #include <memory>
 #include <span>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/methods.h"
 
 namespace orrery {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "api/keys/txn_key.h"
 #include "api/timestamp.h"
-#include "api/txn_key.h"
 #include "runtime/base/assert.h"
 #include "workloads/requests/request_generator.h"
 

@@ -8,7 +8,7 @@
 #include <cstdlib>
 #include <optional>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "runtime/base/assert.h"
 
 namespace orrery::sql {

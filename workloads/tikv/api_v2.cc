@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/proto/kvrpcpb.pb.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/function_ref.h"

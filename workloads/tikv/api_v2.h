@@ -1,6 +1,6 @@
 #pragma once
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 
 namespace google::protobuf {
 class Message;

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/service.h"
 #include "runtime/base/bytes.h"
 #include "runtime/rpc/rpc_types.h"

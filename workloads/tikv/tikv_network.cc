@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "api/kv_api.h"
-#include "api/pd_api.h"
+#include "api/pd/pd_api.h"
 #include "api/proto/coprocessor.pb.h"
 #include "api/proto/kvrpcpb.pb.h"
 #include "api/proto/pdpb.pb.h"

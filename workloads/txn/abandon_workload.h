@@ -3,7 +3,7 @@
 #include <deque>
 #include <optional>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/timestamp.h"
 #include "workloads/workload.h"
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "workloads/check/balance_writes.h"
+#include "workloads/check/isolation/balance_writes.h"
 #include "workloads/txn/transactional_workload.h"
 
 namespace orrery {

@@ -2,7 +2,7 @@
 
 #include "runtime/base/probe.h"
 #include "runtime/runtime.h"
-#include "workloads/check/isolation.h"
+#include "workloads/check/isolation/isolation.h"
 #include "workloads/judge.h"
 #include "workloads/values.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "workloads/check/isolation.h"
+#include "workloads/check/isolation/isolation.h"
 #include "workloads/judge.h"
 #include "workloads/values.h"
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "workloads/check/isolation.h"
+#include "workloads/check/isolation/isolation.h"
 #include "workloads/txn/transactional_workload.h"
 
 namespace orrery {

@@ -89,8 +89,9 @@ def generate() -> tuple[mutant_build.Build, dict[str, Mutant]]:
     """How the tests are built, and all mutants of the checkers."""
     from mutation import mutant_sites  # Needs libclang, which the other work of ci/checkers does not.
 
-    paths = [str(path.relative_to(ROOT)) for path in sorted([*SOURCES.glob("*.cc"), *SOURCES.glob("*.h")])
-             if not LEFT_OUT.search(path.name)]
+    files = [path for folder in ("", "isolation", "linear") for path in (SOURCES / folder).iterdir()]
+    paths = sorted(str(path.relative_to(ROOT)) for path in files
+                   if path.suffix in (".cc", ".h") and not LEFT_OUT.search(path.name))
     made = mutant_build.read_build(ROOT, build("release", TESTS), TESTS)
     found = mutant_sites.find(ROOT, paths, made.parser_flags(paths), CPUS, every_condition=True)
     # Many mutants index beyond a container, which only the assertions of the standard library turn into a certain failure.

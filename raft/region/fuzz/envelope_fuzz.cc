@@ -1,7 +1,7 @@
 // libFuzzer target: frames of Raft messages between stores.
 
 #include "raft/core/codec.h"
-#include "raft/region/envelope.h"
+#include "raft/region/store/envelope.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const orrery::ByteView bytes(reinterpret_cast<const char*>(data), size);

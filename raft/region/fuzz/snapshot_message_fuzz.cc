@@ -1,7 +1,7 @@
 // libFuzzer target: messages of Channel::kSnapshot.
 
 #include "raft/core/codec.h"
-#include "raft/region/snapshot_message.h"
+#include "raft/region/snapshot/snapshot_message.h"
 #include "storage/snapshot_chunk.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

@@ -3,7 +3,7 @@
 #include <map>
 #include <string>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "storage/engine.h"
 
 namespace orrery::inspect {

@@ -1,7 +1,7 @@
 #include "server/offline/inspection/log_entries.h"
 
 #include "raft/core/codec.h"
-#include "raft/region/entry.h"
+#include "raft/region/log/entry.h"
 
 namespace orrery::inspect {
 namespace {

@@ -3,9 +3,9 @@
 #include <optional>
 #include <vector>
 
-#include "pd/command.h"
 #include "pd/etcd/etcd_command.h"
-#include "raft/region/region_command.h"
+#include "pd/state/command.h"
+#include "raft/region/log/region_command.h"
 #include "server/offline/inspection/replicas.h"
 
 namespace orrery::inspect {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "api/raw_family.h"
+#include "api/keys/raw_family.h"
 #include "embedded/families.h"
 #include "embedded/layout.h"
 #include "txn/mvcc/scan.h"

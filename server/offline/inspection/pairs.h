@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "raft/kv/raw_value.h"
 #include "raft/region/region_snapshot.h"
 #include "server/offline/inspection/replicas.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "pd/pd_machine.h"
+#include "pd/state/pd_machine.h"
 #include "raft/core/codec.h"
 #include "raft/kv/data_machine.h"
 #include "raft/region/region_keys.h"

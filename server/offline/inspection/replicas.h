@@ -3,11 +3,11 @@
 #include <map>
 #include <vector>
 
-#include "pd/pd_state.h"
+#include "pd/state/pd_state.h"
 #include "raft/kv/command.h"
-#include "raft/region/envelope.h"
-#include "raft/region/group_storage.h"
-#include "raft/region/store.h"
+#include "raft/region/log/group_storage.h"
+#include "raft/region/store/envelope.h"
+#include "raft/region/store/store.h"
 #include "storage/key_codec.h"
 #include "storage/pending_import.h"
 

@@ -2,9 +2,9 @@
 
 #include <fmt/core.h>
 
-#include "api/key_text.h"
-#include "api/keys.h"
-#include "api/raw_family.h"
+#include "api/keys/key_text.h"
+#include "api/keys/keys.h"
+#include "api/keys/raw_family.h"
 #include "embedded/layout.h"
 #include "raft/kv/raw_value.h"
 #include "server/offline/inspection/pairs.h"

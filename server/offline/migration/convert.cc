@@ -1,8 +1,8 @@
 #include "server/offline/migration/convert.h"
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "raft/kv/raw_value.h"
-#include "raft/region/group_storage.h"
+#include "raft/region/log/group_storage.h"
 #include "raft/region/region_keys.h"
 #include "runtime/real/real_process.h"
 #include "storage/committer.h"

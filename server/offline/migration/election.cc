@@ -4,7 +4,7 @@
 #include <tuple>
 
 #include "raft/core/quorum.h"
-#include "raft/region/envelope.h"
+#include "raft/region/store/envelope.h"
 
 namespace orrery::migrate {
 namespace {

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "raft/region/envelope.h"
+#include "raft/region/store/envelope.h"
 #include "server/offline/migration/election.h"
 #include "server/offline/migration/format0_sessions.h"
 

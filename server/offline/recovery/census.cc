@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/random.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "raft/region/group_storage.h"
+#include "raft/region/log/group_storage.h"
 #include "raft/region/region_keys.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/tunable_size.h"

@@ -4,7 +4,7 @@
 
 #include <tuple>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "runtime/base/assert.h"
 
 namespace orrery::recovery {

@@ -4,7 +4,7 @@
 #include <type_traits>
 
 #include "api/field_codec.h"
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "runtime/base/random.h"
 
 namespace orrery::field_codec {

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "raft/kv/data_machine.h"
-#include "raft/region/envelope.h"
-#include "raft/region/group_storage.h"
+#include "raft/region/log/group_storage.h"
 #include "raft/region/region_keys.h"
+#include "raft/region/store/envelope.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_size.h"

@@ -3,11 +3,11 @@
 #include <utility>
 
 #include "raft/core/codec.h"
-#include "raft/region/entry.h"
-#include "raft/region/envelope.h"
-#include "raft/region/group_storage.h"
+#include "raft/region/log/entry.h"
+#include "raft/region/log/group_storage.h"
 #include "raft/region/region_keys.h"
 #include "raft/region/split.h"
+#include "raft/region/store/envelope.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/tunable_size.h"
 #include "storage/store_directory.h"

@@ -7,7 +7,7 @@
 #include <doctest/doctest.h>
 
 #include "api/cluster_version.h"
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "pd/etcd/etcd_command.h"
 #include "runtime/base/random.h"
 #include "server/offline/recovery/files.h"

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "api/etcd_version.h"
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "pd/etcd/etcd_command.h"
 #include "raft/region/peer_id.h"
 #include "runtime/base/assert.h"

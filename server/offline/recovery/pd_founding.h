@@ -2,7 +2,7 @@
 
 #include <span>
 
-#include "pd/pd_state.h"
+#include "pd/state/pd_state.h"
 #include "server/offline/recovery/census.h"
 #include "server/offline/recovery/plan.h"
 

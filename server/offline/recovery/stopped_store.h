@@ -3,7 +3,7 @@
 #include <map>
 #include <optional>
 
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "storage/store_directory.h"
 
 /// Reads the parts of a stopped store that both TakeSurvey and ApplyPlan need.

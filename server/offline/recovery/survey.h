@@ -69,7 +69,7 @@ struct KnownAddress {
   std::string address;
 };
 
-/// The rows of the placement driver (pd/records.h), by name.
+/// The rows of the placement driver (pd/state/records.h), by name.
 using PdRows = std::map<Bytes, Bytes>;
 
 /// Everything that a recovery plan needs to know about one surviving store.

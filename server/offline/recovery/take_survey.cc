@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <set>
 
-#include "api/keys.h"
-#include "pd/pd_machine.h"
+#include "api/keys/keys.h"
+#include "pd/state/pd_machine.h"
 #include "raft/kv/data_machine.h"
 #include "raft/region/region_keys.h"
 #include "runtime/base/assert.h"

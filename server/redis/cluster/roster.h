@@ -64,7 +64,7 @@ class RedisRoster {
 
   /// Starts probing, and enters itself in `shared`. The references outlive it. `has_quorum` is asked, and may suspend,
   /// only while most stores do not answer. `stalls` is told whether this store is cut off. `rank` gives its
-  /// leader rank (api/leader_rank.h) without suspending; empty: 0.
+  /// leader rank (api/pd/leader_rank.h) without suspending; empty: 0.
   RedisRoster(Runtime& runtime, NodeId self, RpcClient& rpc, RedisStoreState& shared,
               std::function<bool(Deadline)> has_quorum, StallWatch* stalls = nullptr,
               std::function<uint32_t()> rank = nullptr);

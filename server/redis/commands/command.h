@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "api/authority.h"
+#include "api/access/authority.h"
 #include "api/limits.h"
 #include "api/protocol/resp/resp_reader.h"
 #include "api/protocol/resp/resp_writer.h"

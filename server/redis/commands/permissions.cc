@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "api/permit.h"
+#include "api/access/permit.h"
 #include "server/redis/commands/arguments.h"
 #include "server/redis/data/access.h"
 

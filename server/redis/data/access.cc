@@ -1,6 +1,6 @@
 #include "server/redis/data/access.h"
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "runtime/base/span_set.h"
 #include "runtime/fiber/long_work.h"
 #include "server/redis/data/layout.h"

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "api/access_denied.h"
-#include "api/authority.h"
+#include "api/access/access_denied.h"
+#include "api/access/authority.h"
 #include "server/redis/data/storage.h"
 
 /// Access control in Redis' terms. Commands reach the stores with the rights of a store, so RedisTransaction checks

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "api/txn_value.h"
+#include "api/keys/txn_value.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/fiber/fiber.h"
 #include "server/redis/data/field_expiries.h"

@@ -1,5 +1,5 @@
 #include "server/redis/data/layout.h"
-#include "api/txn_value.h"
+#include "api/keys/txn_value.h"
 #include "runtime/fiber/long_work.h"
 
 #include <bit>

@@ -2,8 +2,8 @@
 
 #include <fmt/core.h>
 
-#include "api/access_denied.h"
-#include "api/permit.h"
+#include "api/access/access_denied.h"
+#include "api/access/permit.h"
 #include "server/redis/commands/admin/redaction.h"
 #include "server/redis/commands/event_names.h"
 #include "server/redis/commands/permissions.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "api/protocol/stall_watch.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/probe.h"

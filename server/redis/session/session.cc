@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "api/protocol/stall_watch.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"

@@ -2,8 +2,8 @@
 
 #include <fmt/core.h>
 
-#include "api/access_denied.h"
-#include "api/access_policy.h"
+#include "api/access/access_denied.h"
+#include "api/access/access_policy.h"
 #include "api/methods.h"
 #include "runtime/base/probe.h"
 #include "runtime/rpc/rpc_server.h"

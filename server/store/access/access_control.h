@@ -4,8 +4,8 @@
 #include <optional>
 #include <type_traits>
 
-#include "api/authority.h"
-#include "api/permit.h"
+#include "api/access/authority.h"
+#include "api/access/permit.h"
 #include "runtime/base/function_ref.h"
 #include "server/store/access/audit_log.h"
 #include "server/store/access/method_rules.h"

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "api/access_policy.h"
-#include "api/keys.h"
+#include "api/access/access_policy.h"
+#include "api/keys/keys.h"
 #include "pd/access_decisions.h"
 #include "pd/keyspaces.h"
 #include "runtime/base/random.h"

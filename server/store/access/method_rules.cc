@@ -9,7 +9,7 @@
 #include "api/cluster_api.h"
 #include "api/fence.h"
 #include "api/kv_api.h"
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "api/proto/accesspb.pb.h"
 #include "api/proto/backuppb.pb.h"
 #include "api/proto/feedpb.pb.h"

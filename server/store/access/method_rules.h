@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
+#include "api/access/rights.h"
 #include "api/methods.h"
-#include "api/rights.h"
 #include "runtime/rpc/rpc_types.h"
 
 /// Who may call what. Native methods take that from api/methods.h, and get their key checks and audit records here.

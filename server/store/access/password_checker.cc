@@ -1,6 +1,6 @@
 #include "server/store/access/password_checker.h"
 
-#include "api/access_policy.h"
+#include "api/access/access_policy.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/offload.h"

@@ -1,8 +1,8 @@
 #include "server/store/access/request_keys.h"
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "api/feed_scope.h"
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/proto/feedpb.pb.h"
 #include "server/store/txn/messages.h"
 

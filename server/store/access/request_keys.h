@@ -1,8 +1,8 @@
 #pragma once
 
+#include "api/access/rights.h"
 #include "api/proto/coprocessor.pb.h"
 #include "api/proto/kvrpcpb.pb.h"
-#include "api/rights.h"
 
 namespace feedpb {
 class ChangesRequest;

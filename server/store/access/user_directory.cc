@@ -1,7 +1,7 @@
 #include "server/store/access/user_directory.h"
 
-#include "api/access_policy.h"
-#include "api/keys.h"
+#include "api/access/access_policy.h"
+#include "api/keys/keys.h"
 
 namespace orrery {
 namespace {

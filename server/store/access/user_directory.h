@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "api/access/rights.h"
 #include "api/proto/accesspb.pb.h"
-#include "api/rights.h"
 
 namespace orrery {
 

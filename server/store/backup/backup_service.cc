@@ -1,8 +1,8 @@
 #include "server/store/backup/backup_service.h"
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/protocol/rpc_door.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/process.h"

@@ -6,7 +6,7 @@
 
 #include "api/cluster_api.h"
 #include "client/state_hashes.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "raft/region/region_keys.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/metrics.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"

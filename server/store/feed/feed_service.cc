@@ -7,7 +7,7 @@
 #include "api/proto/feedpb.pb.h"
 #include "api/protocol/rpc_door.h"
 #include "raft/kv/data_machine.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/metrics.h"
 #include "runtime/base/probe.h"

@@ -1,7 +1,7 @@
 #include "server/store/feed/quiet_confirmation.h"
 
 #include "client/caller.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/network.h"

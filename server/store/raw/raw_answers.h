@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "server/store/raw/raw_service.h"
 #include "server/store/region_error.h"
 #include "server/store/traffic/traffic.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/limits.h"
 
 namespace orrery {

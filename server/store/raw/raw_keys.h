@@ -1,13 +1,13 @@
 #pragma once
 
+#include "api/keys/raw_family.h"
 #include "api/proto/errorpb.pb.h"
 #include "api/proto/kvrpcpb.pb.h"
-#include "api/raw_family.h"
 #include "runtime/base/bytes.h"
 #include "runtime/base/key_span.h"
 
 /// The keys of raw clients, and the rows that they stand for. Clients of API V1 send bare keys, which live in the
-/// default keyspace; those of V2 send mode and keyspace in front (api/keys.h).
+/// default keyspace; those of V2 send mode and keyspace in front (api/keys/keys.h).
 namespace orrery {
 
 class RawKeys {

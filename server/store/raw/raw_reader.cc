@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "raft/kv/data_machine.h"
-#include "raft/region/group_storage.h"
+#include "raft/region/log/group_storage.h"
 #include "raft/region/observer.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/future.h"

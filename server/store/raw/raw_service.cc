@@ -7,7 +7,7 @@
 #include "api/protocol/rpc_door.h"
 #include "raft/kv/data_machine.h"
 #include "raft/kv/raw_value.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"

@@ -3,7 +3,7 @@
 #include <map>
 #include <vector>
 
-#include "api/pd_reports.h"
+#include "api/pd/pd_reports.h"
 #include "runtime/base/random.h"
 #include "runtime/base/time.h"
 

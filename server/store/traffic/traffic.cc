@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "api/keys.h"
-#include "api/raw_family.h"
+#include "api/keys/keys.h"
+#include "api/keys/raw_family.h"
 #include "runtime/clock.h"
 #include "runtime/disk.h"
 #include "runtime/log.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"

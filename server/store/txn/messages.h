@@ -1,8 +1,8 @@
 #pragma once
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
+#include "api/keys/txn_key.h"
 #include "api/proto/kvrpcpb.pb.h"
-#include "api/txn_key.h"
 #include "txn/decide/refusal.h"
 
 /// What transactional requests and answers say, in the words of txn/.

@@ -1,6 +1,6 @@
 #include "server/store/txn/transactions.h"
 
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "pd/gc.h"
 #include "runtime/base/metrics.h"
 #include "runtime/fiber/domain.h"

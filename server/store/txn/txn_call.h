@@ -4,7 +4,7 @@
 #include <span>
 
 #include "api/traffic/space_saving.h"
-#include "raft/region/store.h"
+#include "raft/region/store/store.h"
 #include "server/store/request_controls.h"
 #include "server/store/txn/messages.h"
 

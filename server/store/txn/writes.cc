@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <set>
 
-#include "api/txn_value.h"
+#include "api/keys/txn_value.h"
 #include "runtime/base/error_site.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "tests/cluster/cluster_fixture.h"
 
 namespace orrery {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/service.h"
 #include "faults/inject/message_filters.h"
 #include "runtime/rpc/rpc_client.h"

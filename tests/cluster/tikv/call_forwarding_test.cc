@@ -1,4 +1,4 @@
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/proto/tikvpb.pb.h"
 #include "faults/cluster/sim_cluster.h"
 #include "tests/cluster/tikv/routing_client.h"

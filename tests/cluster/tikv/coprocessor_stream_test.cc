@@ -1,4 +1,4 @@
-#include "api/keys.h"
+#include "api/keys/keys.h"
 
 #include <map>
 #include <nlohmann/json.hpp>

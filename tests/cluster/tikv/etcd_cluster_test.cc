@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "api/proto/etcdcallpb.pb.h"
 #include "client/backup/etcd_keys.h"
 #include "client/backup/restore.h"

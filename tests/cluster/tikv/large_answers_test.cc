@@ -1,6 +1,6 @@
 #include <cstdlib>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/limits.h"
 #include "tests/cluster/tikv/routing_client.h"
 

@@ -3,7 +3,7 @@
 #include <map>
 #include <string>
 
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "tests/cluster/tikv/pd_test_cluster.h"
 
 namespace orrery::faults {

@@ -1,7 +1,7 @@
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/message.h>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "runtime/base/random.h"
 #include "runtime/fiber/scheduler.h"
 #include "tests/cluster/tikv/tikv_scene.h"

@@ -1,6 +1,6 @@
 #include <map>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "client/backup/create.h"
 #include "client/backup/keyspace_map.h"
 #include "client/backup/restore.h"

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "api/keys/txn_key.h"
 #include "api/limits.h"
 #include "api/proto/etcdserverpb.pb.h"
 #include "api/proto/reflection.pb.h"
@@ -11,7 +12,6 @@
 #include "api/protocol/http/http_fetch.h"
 #include "api/region.h"
 #include "api/timestamp.h"
-#include "api/txn_key.h"
 #include "tests/cluster/tikv/routing_client.h"
 #include "txn/coprocessor/testing/recorded.h"
 #include "workloads/requests/modelled_methods.h"

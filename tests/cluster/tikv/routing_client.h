@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "tests/cluster/tikv/tikv_scene.h"
 
 namespace orrery::tikv_scene {

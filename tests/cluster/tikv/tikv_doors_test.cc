@@ -3,9 +3,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/limits.h"
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "api/proto/etcdserverpb.pb.h"
 #include "api/proto/keyspacepb.pb.h"
 #include "api/proto/pdpb.pb.h"

@@ -1,5 +1,5 @@
 #include "api/fence.h"
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/proto/backuppb.pb.h"
 #include "api/proto/feedpb.pb.h"
 #include "api/protocol/resp/redis_visit.h"

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "api/pd_admin_api.h"
+#include "api/pd/pd_admin_api.h"
 #include "api/txn_driver_api.h"
 #include "client/manual_transaction.h"
 #include "pd/gc.h"

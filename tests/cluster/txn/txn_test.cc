@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "api/keys.h"
+#include "api/keys/keys.h"
 #include "api/proto/kvrpcpb.pb.h"
 #include "api/service.h"
 #include "api/txn_driver_api.h"

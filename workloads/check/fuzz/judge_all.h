@@ -1,9 +1,9 @@
 #pragma once
 
 #include "workloads/check/history.h"
-#include "workloads/check/isolation.h"
+#include "workloads/check/isolation/isolation.h"
 #include "workloads/check/laws.h"
-#include "workloads/check/linearizability.h"
+#include "workloads/check/linear/linearizability.h"
 
 namespace orrery::check {
 

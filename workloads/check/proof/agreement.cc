@@ -7,8 +7,8 @@
 #include <memory>
 
 #include "runtime/base/assert.h"
-#include "workloads/check/isolation.h"
-#include "workloads/check/linearizability.h"
+#include "workloads/check/isolation/isolation.h"
+#include "workloads/check/linear/linearizability.h"
 #include "workloads/check/proof/brute_force.h"
 #include "workloads/check/proof/random_histories.h"
 #include "workloads/check/proof/reference_store.h"

@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "workloads/check/history.h"
-#include "workloads/check/isolation.h"
+#include "workloads/check/isolation/isolation.h"
 
 namespace orrery::check {
 

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "runtime/base/random.h"
-#include "workloads/check/isolation.h"
-#include "workloads/check/linearizability.h"
+#include "workloads/check/isolation/isolation.h"
+#include "workloads/check/linear/linearizability.h"
 
 namespace orrery::check {
 namespace {

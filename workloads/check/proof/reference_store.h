@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "runtime/base/random.h"
-#include "workloads/check/isolation.h"
+#include "workloads/check/isolation/isolation.h"
 #include "workloads/check/proof/script.h"
 
 namespace orrery::check {

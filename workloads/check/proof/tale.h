@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "workloads/check/isolation.h"
+#include "workloads/check/isolation/isolation.h"
 #include "workloads/check/proof/script.h"
 
 namespace orrery::check {

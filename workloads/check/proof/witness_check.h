@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "workloads/check/isolation.h"
+#include "workloads/check/isolation/isolation.h"
 
 namespace orrery::check {
 

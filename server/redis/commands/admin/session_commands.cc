@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "api/access_denied.h"
+#include "api/access/access_denied.h"
 #include "server/redis/commands/admin/commands.h"
 #include "server/redis/commands/arguments.h"
 #include "server/redis/commands/shared.h"

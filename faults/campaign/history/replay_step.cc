@@ -1,0 +1,116 @@
+#include "faults/campaign/history/replay_step.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <chrono>
+#include <deque>
+#include <optional>
+
+#include "faults/campaign/report/summary.h"
+#include "faults/capsule/capsule.h"
+#include "faults/scenario/scenario.h"
+
+namespace orrery::faults {
+namespace {
+
+class FailureReplayer {
+ public:
+  FailureReplayer(const CampaignSetup& setup, const SeedRunnerOptions& options)
+      : setup_(setup), options_(options), runner_(options) {}
+
+  void Add(const CampaignHistory& history, const TrackedFailure& failure, const FailureExample& example) {
+    SeedJob job{.scenario = example.scenario,
+                .seed = example.seed,
+                .purpose = SeedJob::Purpose::kReplay,
+                .double_run = failure.exit_code == static_cast<int>(sim::ExitCode::kNondeterminism),
+                .tag = replays_.size()};
+    const std::string capsule = history.PathOf(CampaignHistory::CapsuleOf(failure.signature, example));
+    if (example.has_capsule() && ReadCapsule(capsule).ok()) job.capsule = capsule;
+    ExampleReplay& replay = replays_.emplace_back(
+        ExampleReplay{.signature = failure.signature, .example = example.name, .words = "no time was left"});
+    if (const std::string why = job.capsule.empty() ? WhySeedCannotRun(example) : ""; !why.empty()) {
+      replay.outcome = ReplayOutcome::kImpossible;
+      replay.words = why;
+      return;
+    }
+    waiting_.push_back(std::move(job));
+  }
+
+  Result<std::vector<ExampleReplay>> Run(uint32_t jobs, const std::function<bool()>& stop) {
+    QueueSalts();
+    while (!stop() && (!waiting_.empty() || runner_.running() > 0)) {
+      for (; !waiting_.empty() && runner_.running() < jobs; waiting_.pop_front()) {
+        const bool has_failed = replays_[waiting_.front().tag].outcome == ReplayOutcome::kFailed;
+        if (!has_failed) ORRERY_RETURN_IF_ERROR(runner_.Begin(waiting_.front()));
+      }
+      ORRERY_ASSIGN_OR_RETURN(const std::optional<SeedRunner::Finished> finished,
+                              runner_.WaitAny(std::chrono::milliseconds(250)));
+      if (finished) Take(finished->job, finished->result);
+    }
+    runner_.KillAll();
+    return replays_;
+  }
+
+ private:
+  std::string WhySeedCannotRun(const FailureExample& example) const {
+    const bool served = example.form == ExampleForm::kServed;
+    if (served == options_.command.empty()) {
+      return served ? "it needs a program under serve" : "this campaign runs a program under serve";
+    }
+    if (LoadScenario(example.scenario, options_.scenario_folder).ok()) return "";
+    return example.has_capsule() ? "neither its capsule nor its scenario can be read" : "its scenario cannot be read";
+  }
+
+  /// Behind all plain replays, which find the most. The salts of an example stay together, so that some examples finish
+  /// if time is short, and each run begins with another example.
+  void QueueSalts() {
+    const std::vector<SeedJob> plain(waiting_.begin(), waiting_.end());
+    for (size_t i = 0; i < plain.size(); ++i) {
+      SeedJob job = plain[(FirstSeedOfRun(setup_.run) + i) % plain.size()];
+      for (job.salt = 1; !job.capsule.empty() && job.salt <= kReplaySalts; ++job.salt) waiting_.push_back(job);
+    }
+  }
+
+  void Take(const SeedJob& job, const SeedResult& result) {
+    ExampleReplay& replay = replays_[job.tag];
+    if (replay.outcome == ReplayOutcome::kFailed) return;
+    if (result.ok()) {
+      if (++replay.passes < (job.capsule.empty() ? 1 : kReplaySalts + 1)) return;
+      replay.outcome = ReplayOutcome::kPassed;
+      replay.words.clear();
+    } else if (result.finished() || result.signature == replay.signature) {
+      replay.outcome = ReplayOutcome::kFailed;
+      replay.shown = result.signature;
+      replay.exit_code = result.exit_code;
+      replay.words =
+          CommandFor(setup_, result, job.capsule) + (job.salt == 0 ? "" : fmt::format(" --salt {}", job.salt));
+    } else {
+      replay.words = "a run ended with " + result.outcome;
+    }
+  }
+
+  const CampaignSetup& setup_;
+  const SeedRunnerOptions& options_;
+  SeedRunner runner_;
+  std::vector<ExampleReplay> replays_;  ///< By SeedJob::tag.
+  std::deque<SeedJob> waiting_;
+};
+
+}  // namespace
+
+Result<std::vector<ExampleReplay>> ReplayFailures(const CampaignHistory& history, const CampaignSetup& setup,
+                                                  uint64_t shard, const SeedRunnerOptions& options, uint32_t jobs,
+                                                  const std::function<bool()>& stop) {
+  FailureReplayer replayer(setup, options);
+  uint64_t dealt = 0;
+  for (const TrackedFailure& failure : TrackFailures(history.RunsBefore(setup.run))) {
+    if (failure.state() == FailureState::kGone) continue;
+    for (const FailureExample& example : failure.examples) {
+      if (dealt++ % setup.shard_count == shard) replayer.Add(history, failure, example);
+    }
+  }
+  return replayer.Run(jobs, stop);
+}
+
+}  // namespace orrery::faults

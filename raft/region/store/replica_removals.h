@@ -1,0 +1,70 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "api/region.h"
+#include "raft/region/store/helper_queue.h"
+#include "raft/region/store/range_index.h"
+#include "storage/engine.h"
+
+namespace orrery {
+
+struct StoreParts;
+
+/// What is left of a replica that this store has given up.
+struct Tombstone {
+  /// As `peer`: the region was merged away, and its rows belong to another one.
+  static constexpr PeerId kMerged{UINT64_MAX};
+
+  PeerId peer;  ///< The largest one that there was.
+  /// Its rows are still being cleared: those of this range.
+  bool clearing = false;
+  Bytes begin;
+  Bytes end;
+};
+Bytes EncodeTombstone(const Tombstone& tombstone);
+Result<Tombstone> DecodeTombstone(ByteView bytes);
+
+/// The replicas that a store is about to remove, is removing, or has removed.
+///
+/// A replica is gone once its tombstone is durable. A helper fiber then deletes its rows. Its range stays claimed until
+/// that has finished, so that no other replica begins there. Only Load suspends.
+class ReplicaRemovals {
+ public:
+  /// The references outlive it. `wake` wakes the store's loop.
+  ReplicaRemovals(const StoreParts& parts, RangeIndex& ranges, HelperQueue& helpers, std::function<void()> wake)
+      : parts_(parts), ranges_(ranges), helpers_(helpers), wake_(std::move(wake)) {}
+
+  /// Reads the tombstones from the engine. Fails if one cannot be read or decoded.
+  Status Load();
+  const std::map<RegionId, Tombstone>& tombstones() const { return tombstones_; }
+  bool WasMerged(RegionId region) const;
+  /// Whether a replica of the region is gone, but its records or rows are still being deleted.
+  bool IsLeaving(RegionId region) const { return leaving_.contains(region); }
+
+  /// Notes a replica for the loop to destroy. The caller wakes the loop.
+  void Want(RegionId region) { wanted_.insert(region); }
+  bool has_wanted() const { return !wanted_.empty(); }
+  std::set<RegionId> TakeWanted() { return std::exchange(wanted_, {}); }
+
+  /// Writes the tombstone, and deletes the log and the rows. Requires: the region's Peer has been destroyed.
+  void Remove(RegionId region, const Tombstone& tombstone);
+  /// Notes the tombstone that the target of a merge has written for `source`.
+  void NoteMerged(RegionId source) { tombstones_[source] = Tombstone{.peer = Tombstone::kMerged}; }
+  /// Deletes the rows of the tombstone's range. Requires: the tombstone is durable, or will be before a helper begins.
+  void ClearRows(RegionId region, const Tombstone& tombstone);
+
+ private:
+  const StoreParts& parts_;
+  RangeIndex& ranges_;
+  HelperQueue& helpers_;
+  std::function<void()> wake_;
+  std::map<RegionId, Tombstone> tombstones_;
+  std::set<RegionId> wanted_;
+  std::set<RegionId> leaving_;
+};
+
+}  // namespace orrery
