@@ -9,7 +9,7 @@
 /// replicas with equal logs must stay equal.
 namespace orrery {
 
-/// Release 00001bd, and every cluster that was never finalized.
+/// The cluster version of release 0.1.0, and of every cluster that was never finalized.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 /// The highest version that this program supports.
 inline constexpr uint32_t kClusterVersion = 4;
@@ -20,12 +20,12 @@ enum class Feature : uint8_t {
   kMerges,              ///< Regions can be merged.
   kPdPolicy,            ///< The placement driver stores the settings for merges and load.
   kFences,              ///< Regions can be fenced, which restores need.
-  kLoggedRefusals,      ///< A raw write that a full disk refuses is logged as refused.
+  kLoggedRefusals,      ///< A raw write that is refused for lack of space is recorded as refused in the Raft log.
   kEtcd,                ///< The placement driver stores the keys and leases of etcd's API.
   kFeeds,               ///< Range deletions leave the marks that change feeds need.
   kRawFamilies,         ///< Raw keys have the column families `lock` and `write`.
   kRedisLayouts,        ///< Redis keys may have paged strings, sparse lists, indexes of ranks and expiring fields.
-  kHistories,           ///< Eras and the lives of keyspaces are recorded, and deleted keyspaces refuse writes.
+  kHistories,           ///< PD records its leadership ids and keyspace lifetimes, and deleted keyspaces refuse writes.
   kRegionBatches,       ///< A store reports several regions in one request.
   kRedisReplyParts,     ///< The reply to a forwarded Redis command may be sent in parts.
   kUnloggedSafePoints,  ///< Every leader learns the safe point before it accepts a lock, so regions need not log it.

@@ -7,115 +7,113 @@
 
 #include "runtime/base/assert.h"
 
-/// Every method of the native RPC protocol. All share one number space, and the numbers travel on the wire: never
-/// renumber one, and never reuse one.
+/// The methods of the native RPC protocol. All share one number space, and the numbers travel on the wire: never
+/// renumber one, and never reuse one. A comment of the form "A -> B" names a method's request and its response.
 namespace orrery {
 
-/// Regions and administration of a store (api/kv_api.h).
+/// The methods for looking up regions and administering a store (api/kv_api.h).
 enum class KvMethod : uint16_t {
-  // 16 to 19 were raw data, which has typed services now (api/service.h).
-  kRegions = 20,  ///< RegionsRequest; any store answers for what it holds.
+  // The numbers 16 to 19 are retired. They carried raw data, which now has typed services (api/service.h).
+  kRegions = 20,  ///< RegionsRequest -> the matching regions that the store holds. Any store answers.
 
-  kIdentify = 32,        ///< Empty request. Any store answers, initialised or not.
-  kInitialise = 33,      ///< InitialiseRequest, empty response.
-  kMembers = 34,         ///< ChecksumRequest (region); leader only.
-  kChangeMembers = 35,   ///< ChangeMembersRequest, empty response once the new configuration is in force.
-  kTransferLeader = 36,  ///< TransferLeaderRequest, empty response once the transfer has begun.
-  kChecksum = 37,        ///< ChecksumRequest; any replica answers for itself.
-  kStatus = 38,          ///< Empty request; any store answers.
-  kCompactLog = 39,      ///< ChecksumRequest (region), empty response.
-  kSplit = 40,           ///< SplitRequest, empty response once it is applied; leader only.
+  kIdentify = 32,        ///< Empty -> IdentifyResponse. Any store answers, initialised or not.
+  kInitialise = 33,      ///< InitialiseRequest -> empty.
+  kMembers = 34,         ///< ChecksumRequest, which names a region -> MembersResponse. Only the leader answers.
+  kChangeMembers = 35,   ///< ChangeMembersRequest -> empty, once the new configuration is in force.
+  kTransferLeader = 36,  ///< TransferLeaderRequest -> empty, once the transfer has begun.
+  kChecksum = 37,        ///< ChecksumRequest -> ChecksumResponse. Any replica answers for itself.
+  kStatus = 38,          ///< Empty -> the store's status. Any store answers.
+  kCompactLog = 39,      ///< ChecksumRequest, which names the region whose log is truncated -> empty.
+  kSplit = 40,           ///< SplitRequest -> empty, once the split is applied. Only the leader answers.
 };
 
-/// The placement driver, for stores and clients (api/pd/pd_api.h).
+/// The methods that PD serves for stores and clients (api/pd/pd_api.h).
 enum class PdMethod : uint16_t {
-  kRegister = 64,         ///< Registration; empty answer.
-  kStoreHeartbeat = 65,   ///< StoreReport; StoreOrders.
-  kRegionHeartbeat = 66,  ///< RegionReport; an Instruction, or nothing.
-  kTimestamps = 67,       ///< TakeRequest; the last timestamp of the batch.
-  kIds = 68,              ///< TakeRequest; the first id.
-  kOverview = 69,         ///< Empty request; PdOverview.
-  kDrainStore = 70,       ///< A store's id; empty answer. Likewise the next two.
-  kKeepStore = 71,
-  kRemoveStore = 72,
-  kChangeRegion = 73,  ///< RegionWish; the id of the operator that does it, or 0 if nothing has to be done.
+  kRegister = 64,         ///< Registration -> empty.
+  kStoreHeartbeat = 65,   ///< StoreReport -> StoreOrders.
+  kRegionHeartbeat = 66,  ///< RegionReport -> an Instruction, or empty if PD has none.
+  kTimestamps = 67,       ///< TakeRequest -> the last timestamp of the allocated batch.
+  kIds = 68,              ///< TakeRequest -> the first id of the allocated batch.
+  kOverview = 69,         ///< Empty -> PdOverview.
+  kDrainStore = 70,       ///< The id of the store to drain -> empty.
+  kKeepStore = 71,        ///< The id of the store to stop draining -> empty.
+  kRemoveStore = 72,      ///< The id of the store to remove -> empty.
+  kChangeRegion = 73,     ///< RegionWish -> the id of the operator that makes the change, or 0 if none is needed.
 };
 
-/// The placement driver, for operators (api/pd/pd_admin_api.h).
+/// The methods that PD serves for administration (api/pd/pd_admin_api.h).
 enum class PdAdminMethod : uint16_t {
-  kCancel = 97,             ///< A region's id; empty answer.
-  kOperators = 98,          ///< Empty request; OperatorList.
-  kWhy = 99,                ///< A region's id; Sentences.
-  kShowStore = 100,         ///< A store's id; StoreDetail.
-  kGc = 101,                ///< Empty request; GcOverview.
-  kServiceSafePoint = 102,  ///< ServiceOrder; GcOverview as it is then.
-  kGcSafePoint = 103,       ///< The timestamp to raise it to; GcOverview.
-  kKeyspaces = 104,         ///< Empty request; KeyspaceList.
-  /// KeyspaceOverview with its name, and the least number that it may get; KeyspaceList as it is then.
+  kCancel = 97,             ///< The id of the region whose operator is cancelled -> empty.
+  kOperators = 98,          ///< Empty -> OperatorList.
+  kWhy = 99,                ///< A region's id -> Sentences that explain how PD schedules it.
+  kShowStore = 100,         ///< A store's id -> StoreDetail.
+  kGc = 101,                ///< Empty -> GcOverview.
+  kServiceSafePoint = 102,  ///< ServiceOrder -> GcOverview after the change.
+  kGcSafePoint = 103,       ///< The timestamp to raise the GC safe point to -> GcOverview.
+  kKeyspaces = 104,         ///< Empty -> KeyspaceList.
+  /// KeyspaceOverview with the new name and the lowest acceptable id -> KeyspaceList after the change.
   kCreateKeyspace = 105,
-  /// Milliseconds since 1970; a timestamp of that time or later.
+  /// A time in milliseconds since 1970 -> a timestamp of that time or later.
   kAdvanceTime = 106,
-  /// KeyspaceOverview with its name and number; KeyspaceList as it is then.
+  /// KeyspaceOverview with the keyspace's name and id -> KeyspaceList after the change.
   kDeleteKeyspace = 107,
-  // The messages of these are in api/pd/moment.h.
-  kJudgeMoment = 108,    ///< Moment; MomentVerdict.
-  kKeyspaceLives = 109,  ///< A timestamp; KeyspaceLives, without the keyspaces that were deleted by then.
-  kSkipRevisions = 110,  ///< Empty request and answer. etcd's next revision is beyond those of any earlier cluster.
+  // The messages of the following methods are declared in api/pd/moment.h.
+  kJudgeMoment = 108,    ///< Moment -> MomentVerdict, which says whether the cluster's history contains it.
+  kKeyspaceLives = 109,  ///< A timestamp -> KeyspaceLives, without the keyspaces that were deleted by then.
+  kSkipRevisions = 110,  ///< Empty -> empty. Moves etcd's next revision beyond those of any earlier cluster.
 };
 
-/// Deadlock detection and garbage collection (api/txn_driver_api.h).
+/// The methods that PD serves for deadlock detection and garbage collection (api/txn_driver_api.h).
 enum class TxnDriverMethod : uint16_t {
-  kWait = 128,     ///< WaitReport; the waits that make a circle with it, or none.
-  kGarbage = 129,  ///< GarbageReport; GarbageOrders.
-  // These are for diagnosis only, so callers ignore kVersionMismatch.
-  kReportGcBlockers = 130,  ///< Sentences (api/pd/pd_admin_api.h): what blocks collection at the sender; empty answer.
-  kGcBlockers = 131,        ///< Empty request; Sentences: what blocks collection in the cluster.
+  kWait = 128,     ///< WaitReport -> the lock waits that form a cycle with it; none if there is no deadlock.
+  kGarbage = 129,  ///< GarbageReport -> GarbageOrders.
+  // The following methods are for diagnosis only, so callers ignore kVersionMismatch.
+  kReportGcBlockers = 130,  ///< Sentences (api/pd/pd_admin_api.h) on what blocks GC at the sender -> empty.
+  kGcBlockers = 131,        ///< Empty -> Sentences on what blocks GC in the cluster.
 };
 
-/// Hot keys and their limits (api/traffic_api.h).
+/// The methods for reporting and limiting hot keys (api/traffic_api.h).
 enum class TrafficMethod : uint16_t {
-  kReport = 144,  ///< Empty request; TrafficReport.
-  kLimit = 145,   ///< KeyLimit; empty answer once it is durable.
+  kReport = 144,  ///< Empty -> TrafficReport.
+  kLimit = 145,   ///< KeyLimit -> empty, once the limit is durable.
 };
 
-/// Orrery's own requests in protobuf (api/proto/clusterpb.proto).
+/// The cluster management methods whose messages are protobufs (api/proto/clusterpb.proto).
 enum class ClusterMethod : uint16_t {
-  kInspect = 160,         ///< InspectRequest; ProcessInfo. Any process answers.
-  kPrepareVersion = 161,  ///< PrepareVersionRequest; empty answer once it is durable. Any process answers.
-  // The placement driver's leader answers these.
-  kFinalizeVersion = 162,  ///< FinalizeVersionRequest; empty answer.
-  kRegisterStore = 163,    ///< RegisterStoreRequest; RegisterStoreResponse.
-  kReportStore = 164,      ///< ReportStoreRequest; ReportStoreResponse.
-  kSettings = 165,         ///< Settings; Settings.
-  // Any store answers these.
-  kSpace = 166,          ///< SpaceNotice of the caller; that of the store.
-  kMerge = 167,          ///< MergeRequest; MergeResponse.
-  kCompact = 168,        ///< CompactRequest; CompactResponse.
-  kLogLevel = 169,       ///< LogLevelRequest; empty answer.
-  kMaintenance = 170,    ///< MaintenanceRequest; empty answer once it is durable.
-  kForward = 171,        ///< ForwardRequest; ForwardResponse.
-  kHistory = 172,        ///< Empty request; History.
-  kStateHash = 173,      ///< StateHashRequest; StateHashResponse.
-  kEtcd = 174,           ///< etcdcallpb.Call; etcdcallpb.Reply. The placement driver's leader answers.
-  kReportRegions = 175,  ///< ReportRegionsRequest; ReportRegionsResponse. The placement driver's leader answers.
-  kAdopt = 180,          ///< AdoptRequest; AdoptResponse. Any store answers, and so does a blank process.
+  kInspect = 160,         ///< InspectRequest -> ProcessInfo. Any process answers.
+  kPrepareVersion = 161,  ///< PrepareVersionRequest -> empty, once the version is durable. Any process answers.
+  // PD's leader answers the following methods.
+  kFinalizeVersion = 162,  ///< FinalizeVersionRequest -> empty.
+  kRegisterStore = 163,    ///< RegisterStoreRequest -> RegisterStoreResponse.
+  kReportStore = 164,      ///< ReportStoreRequest -> ReportStoreResponse.
+  kSettings = 165,         ///< The Settings to change -> all Settings.
+  // Any store answers the following methods, unless their comments say otherwise.
+  kSpace = 166,          ///< The caller's SpaceNotice -> the store's SpaceNotice.
+  kMerge = 167,          ///< MergeRequest -> MergeResponse.
+  kCompact = 168,        ///< CompactRequest -> CompactResponse.
+  kLogLevel = 169,       ///< LogLevelRequest -> empty.
+  kMaintenance = 170,    ///< MaintenanceRequest -> empty, once the change is durable.
+  kForward = 171,        ///< ForwardRequest -> ForwardResponse.
+  kHistory = 172,        ///< Empty -> History.
+  kStateHash = 173,      ///< StateHashRequest -> StateHashResponse.
+  kEtcd = 174,           ///< etcdcallpb.Call -> etcdcallpb.Reply. PD's leader answers.
+  kReportRegions = 175,  ///< ReportRegionsRequest -> ReportRegionsResponse. PD's leader answers.
+  kAdopt = 180,          ///< AdoptRequest -> AdoptResponse. Any store answers, and so does a blank process.
 };
 
-/// Redis messages between stores (server/redis/cluster/relay.h, server/redis/cluster/coordination.h).
+/// The methods that carry Redis messages between stores (server/redis/cluster/relay.h and coordination.h).
 enum class RedisMethod : uint16_t {
-  kTell = 192,  ///< A message for the clients of the store that is asked; how many have heard it.
-  // 193 to 195 belong to release 0.2.0.
-  kPushes = 196,   ///< RedisPushes; RedisPushes, once there are any.
-  kForward = 197,  ///< RedisForwardRequest; RedisForwardReply.
+  kTell = 192,  ///< A message for the receiving store's Redis clients -> the number of clients that received it.
+  // The numbers 193 to 195 are retired. Release 0.2.0 uses them.
+  kPushes = 196,   ///< RedisPushes -> RedisPushes. The store holds the request until it has any.
+  kForward = 197,  ///< RedisForwardRequest -> RedisForwardReply.
 };
 
-/// Users and roles (api/proto/accesspb.proto).
+/// The methods for reading, changing and distributing users and roles (api/proto/accesspb.proto).
 enum class AccessMethod : uint16_t {
-  // The placement driver's leader answers these.
-  kRead = 208,    ///< FetchRequest; FetchResponse.
-  kChange = 209,  ///< ChangeRequest; ChangeResponse.
-  // Any process answers this.
-  kSync = 210,  ///< SyncRequest; SyncResponse once the revision is durable there.
+  kRead = 208,    ///< FetchRequest -> FetchResponse. PD's leader answers.
+  kChange = 209,  ///< ChangeRequest -> ChangeResponse. PD's leader answers.
+  kSync = 210,    ///< SyncRequest -> SyncResponse, once the revision is durable at the receiver. Any process answers.
 };
 
 /// The methods of tikvpb.Tikv; requests and replies travel as protobuf bytes (api/service.h).
@@ -132,7 +130,7 @@ enum class StoreMethod : uint16_t {
   kRawGetKeyTtl = 265,
   kRawCompareAndSwap = 266,
   kRawChecksum = 267,
-  /// Not one of TiKV's: raw puts and deletes in one atomic write.
+  /// Applies raw puts and deletes in one atomic write. TiKV has no such method.
   kRawMutate = 268,
 
   kKvGet = 288,
@@ -158,7 +156,7 @@ enum class StoreMethod : uint16_t {
   kGetLockWaitInfo = 308,
   kCoprocessor = 309,
 
-  // Not TiKV's: backup and restore (api/proto/backuppb.proto).
+  // The methods for backup and restore (api/proto/backuppb.proto), which TiKV does not have.
   kExport = 320,
   kPin = 321,
   kHoldPins = 322,
@@ -167,7 +165,7 @@ enum class StoreMethod : uint16_t {
   kFindOccupied = 325,
   kEraseIngested = 326,
 
-  // Not TiKV's: the change feed (api/proto/feedpb.proto).
+  // The methods for the change feed (api/proto/feedpb.proto), which TiKV does not have.
   kChanges = 336,
   kConfirmTerms = 337,
 };
@@ -177,35 +175,36 @@ concept MethodEnum = std::is_enum_v<T> && std::is_same_v<std::underlying_type_t<
 
 /// Who may call a method while access control is on. Stores may call everything.
 enum class Needs : uint8_t {
-  kNothing,  ///< Not even credentials.
+  kNothing,  ///< Anybody, even without credentials.
   kUser,     ///< Any user that exists.
   kGrants,   ///< A user with grants for the request's keys (server/store/access/request_keys.h).
   kAdmin,    ///< A cluster administrator.
-  kStore,
+  kStore,    ///< Only the cluster's own stores.
 };
 
 /// What a request may change. It decides what client/caller.h does after an attempt that may have been delivered.
 enum class MethodEffect : uint8_t {
-  /// It changes nothing that a caller can depend on. It is repeated, and its outcome is never unknown.
+  /// The request changes nothing that a caller can depend on. It is retried, and its outcome is never unknown.
   kRead,
-  /// It is repeated. A timeout, or a refusal for rights, version or space, is an unknown outcome. Other refusals are
-  /// about the state, which the earlier attempt cannot have changed to the repetition's disadvantage.
+  /// The request is retried. After an attempt that may have been applied, a timeout or a refusal for rights, version or
+  /// space is an unknown outcome. Other refusals are definite, because the earlier attempt cannot have caused them.
   kIdempotent,
-  /// It is repeated, but its own effect may be why the repetition is refused. Every later error is an unknown outcome.
+  /// The request is retried, but an earlier attempt's effect may be why the retry is refused. So every error after an
+  /// attempt that may have been applied is an unknown outcome.
   kRepeatMayFail,
-  /// It is not repeated, and a lost answer is an unknown outcome.
+  /// The request is not retried once it may have been delivered, and a lost answer is an unknown outcome.
   kAtMostOnce,
 };
 
-/// How long each attempt of a repeated request may take. A single attempt lasts until its deadline.
+/// How long each attempt of a retried request may take. A request that is sent only once waits until its deadline.
 enum class MethodTimeouts : uint8_t {
   kProbe,     ///< The answer comes from memory, so every attempt gets ClientOptions::attempt_timeout.
-  kRequest,   ///< Attempts grow as ClientOptions::AttemptTimeout says.
-  kLongWork,  ///< As kRequest, but each attempt gets at least 30 seconds.
+  kRequest,   ///< The timeout grows after attempts that time out (ClientOptions::AttemptTimeout).
+  kLongWork,  ///< The timeout grows as for kRequest, but is at least 30 seconds.
   kLongPoll,  ///< The server holds the request, so an attempt lasts until the deadline.
 };
 
-/// What is known of a method, whichever service has it. No column has a default.
+/// One row of kMethodTable: a method's name, access rule, retry rule and timeouts. No column has a default.
 struct MethodInfo {
   constexpr MethodInfo(MethodEnum auto method, const char* method_name, Needs method_needs, MethodEffect method_effect,
                        MethodTimeouts method_timeouts, uint32_t first_version)
@@ -217,11 +216,11 @@ struct MethodInfo {
         since(first_version) {}
 
   uint16_t number;
-  const char* name;  ///< In logs, in metric labels and as the role of fibers: never change one.
+  const char* name;  ///< Appears in logs, metric labels and the names of fibers, so it must never change.
   Needs needs;
-  MethodEffect effect;  ///< For a method that carries reads too, that of its writes. Its reads state their own.
+  MethodEffect effect;  ///< For a method that carries reads too, the effect of its writes. Reads state their own.
   MethodTimeouts timeouts;
-  /// The highest cluster version of the first release that serves it. Earlier releases answer kVersionMismatch.
+  /// The highest cluster version of the first release that serves the method. Earlier releases answer kVersionMismatch.
   uint32_t since;
 };
 
@@ -231,7 +230,7 @@ using enum Needs;
 using enum MethodEffect;
 using enum MethodTimeouts;
 
-/// One row for each method above, by number. A method cannot be registered without its row.
+/// One row for each RPC method, sorted by number. A method cannot be registered without its row.
 inline constexpr MethodInfo kMethodTable[] = {
     {KvMethod::kRegions, "Regions", kUser, kRead, kRequest, 1},
     {KvMethod::kIdentify, "Identify", kUser, kRead, kProbe, 1},
@@ -350,13 +349,13 @@ static_assert(std::adjacent_find(std::begin(kMethodTable), std::end(kMethodTable
 
 using method_table::kMethodTable;
 
-/// nullptr if no method has that number.
+/// Returns the row of kMethodTable for a method number, or null if there is none.
 constexpr const MethodInfo* FindMethod(uint16_t number) {
   const MethodInfo* const row = std::ranges::lower_bound(kMethodTable, number, {}, &MethodInfo::number);
   return row != std::end(kMethodTable) && row->number == number ? row : nullptr;
 }
 
-/// A string with static lifetime. Requires: the method has a row in kMethodTable.
+/// Returns the method's name, which has static lifetime. Requires: the method has a row in kMethodTable.
 const char* MethodName(MethodEnum auto method) {
   const MethodInfo* info = FindMethod(static_cast<uint16_t>(method));
   ORRERY_ASSERT(info != nullptr);

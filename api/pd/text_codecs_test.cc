@@ -6,7 +6,7 @@
 #include "api/pd/pd_admin_api.h"
 #include "api/too_old.h"
 
-// Typed values that release 00001bd sends as text: the spellings here are its wire format.
+// Typed values that release 0.1.0 sends as text: the spellings here are its wire format.
 
 namespace orrery {
 namespace {
