@@ -34,7 +34,7 @@ Result<accesspb::Policy> DecodeAccessExport(ByteView exported) {
 
 Result<accesspb::Policy> AccessClient::Read(Deadline deadline) {
   const Result<Bytes> answer = pd_.Ask(AccessMethod::kRead, Bytes(), deadline);
-  // Its leader runs release 00001bd, so the cluster has version 1 and no users.
+  // PD's leader runs release 0.1.0, so the cluster has version 1 and no users.
   if (answer.code() == StatusCode::kVersionMismatch) return accesspb::Policy();
   ORRERY_RETURN_IF_ERROR(answer.status());
   ORRERY_ASSIGN_OR_RETURN(const auto response, ParseClusterMessage<accesspb::FetchResponse>(*answer));

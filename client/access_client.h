@@ -12,30 +12,30 @@ namespace orrery {
 /// (api/access/access_denied.h).
 class AccessClient {
  public:
-  /// Which stores have a revision on their disks.
+  /// The result of Sync: the stores that do not enforce the revision yet.
   struct Spread {
-    std::vector<StoreId> unreached;      ///< They apply older rights until they reach the placement driver.
-    std::vector<StoreId> not_enforcing;  ///< They have it, but run without auth.required.
+    std::vector<StoreId> unreached;      ///< Stores that did not answer. They apply older rights until they reach PD.
+    std::vector<StoreId> not_enforcing;  ///< Stores that have the revision, but run without auth.required.
   };
 
-  /// The references outlive the client.
+  /// The referenced objects must outlive the client.
   AccessClient(Runtime& runtime, RpcClient& rpc, PdClient& pd) : runtime_(runtime), rpc_(rpc), pd_(pd) {}
 
-  /// Linearizable. Includes the password hashes.
+  /// Returns all users and roles, with the password hashes. The read is linearizable.
   Result<accesspb::Policy> Read(Deadline deadline);
   /// Applies the change at most once, and returns a revision that includes it. Stores follow within about a second; see
-  /// Sync. kInvalidArgument, kNotFound, kAlreadyExists and kTooLarge name what is wrong with it; kVersionMismatch: the
-  /// cluster has version 1.
+  /// Sync. An invalid change fails with kInvalidArgument, kNotFound, kAlreadyExists or kTooLarge, and any change fails
+  /// with kVersionMismatch at cluster version 1.
   Result<uint64_t> Change(const accesspb::Change& change, Deadline deadline);
-  /// Every store and member of the placement driver that has not been removed, by id.
+  /// Returns the sorted ids of all stores that have not been removed, and of all members of PD.
   Result<std::vector<StoreId>> Processes(Deadline deadline);
-  /// Has each of `stores` fetch and persist `revision`. Waits for those that do not answer until `deadline`.
+  /// Makes each of `stores` fetch and persist `revision`. Stores that do not answer are retried until `deadline`.
   Spread Sync(uint64_t revision, const std::vector<StoreId>& stores, Deadline deadline);
 
-  /// All users with their password hashes, roles and grants, as an opaque versioned blob; empty if there are none.
+  /// Returns all users, password hashes, roles and grants as an opaque versioned blob; empty if there are none.
   Result<Bytes> Export(Deadline deadline);
-  /// Adds the users and roles of such a blob, replacing those of the same names, all or none. Idempotent. Its grants
-  /// may name keyspaces that are created later. kCorruption: the blob is damaged. Other errors as of Change.
+  /// Atomically adds the users and roles of a blob from Export, replacing those of the same names. It is idempotent,
+  /// and grants may name keyspaces that are created later. It has Change's errors, and kCorruption for a damaged blob.
   Status Import(ByteView exported, Deadline deadline);
 
  private:

@@ -13,8 +13,8 @@ struct Runtime;
 /// a transactional read succeed. Stores that joined once and are now down or removed are not waited for. Writes no
 /// data.
 ///
-/// `drivers`: whom to ask for the placement driver; empty if there is none, and then only the raw read counts.
-/// kUnavailable at the deadline, naming what is missing. Suspends. Requires: options.Validate().ok().
+/// `drivers` are the stores to ask for PD. If it is empty, the cluster has no PD, and only the raw read is checked. At
+/// the deadline it fails with kUnavailable, naming what is missing. Suspends. Requires: options.Validate().ok().
 Status AwaitServing(Runtime& runtime, RpcClient& rpc, ClientOptions options, const std::vector<StoreId>& drivers,
                     Deadline deadline);
 

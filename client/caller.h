@@ -20,42 +20,42 @@ namespace orrery {
 
 struct Runtime;
 
-/// A request for Caller. It borrows its bytes and its function until the call that takes it returns.
+/// A request that a Caller sends. It borrows `bytes` and `refusal_in` until the call that takes it returns.
 struct CallRequest {
   RpcMethod method;
   ByteView bytes = {};
-  /// Replaces the effect in the method's row, for the methods that carry both reads and writes.
+  /// Overrides the effect in kMethodTable, for methods that carry both reads and writes. nullopt keeps the table's.
   std::optional<MethodEffect> effect = {};
-  /// The least time for one attempt. With zero, the method's row and the caller's options decide.
+  /// The minimum timeout of one attempt. With zero, kMethodTable and the caller's options decide alone.
   Duration timeout_min = {};
-  /// Finds a refusal in a successful response. It must not suspend. Without it, only errors of the RPC are refusals.
+  /// Extracts a region error from a successful response, and must not suspend. If unset, only RPC errors are refusals.
   std::optional<FunctionRef<std::optional<RegionRefusal>(const Bytes& payload)>> refusal_in = {};
-  /// Passes the time for each attempt through a TunableDuration. May be null.
+  /// Adjusts each attempt's timeout, so that the simulator can vary it with a TunableDuration. Null leaves it as it is.
   Duration (*tune_timeout)(Duration usual) = nullptr;
 };
 
-/// What the attempts at one request have found out.
+/// The accumulated result of all attempts to send one request.
 struct SendOutcome {
   MethodEffect effect = MethodEffect::kRead;
-  /// The last answer, which says nothing about earlier attempts. After the deadline it is the same as Verdict().
+  /// The last attempt's status, which says nothing about earlier attempts. After the deadline it equals Verdict().
   Status status;
   Bytes payload;
   size_t failures = 0;         ///< The number of attempts that did not settle the request.
   size_t timeouts = 0;         ///< The number of attempts that ran out of time.
   bool maybe_applied = false;  ///< Some attempt may have taken effect without an answer that says so.
-  /// A store refused some attempt, but the network may deliver that again, to a store that has become the leader.
+  /// True if a store refused an attempt. The network may still deliver a duplicate after that store has become leader.
   bool may_be_copied = false;
-  /// As `may_be_copied`, for an attempt that was refused because its region had changed. If the keys have come to lie
-  /// in several regions since, no copy has an effect any more, because it names a version that has passed.
+  /// True if an attempt was refused with kEpochNotMatch, so that a duplicate of it may still be accepted. It is cleared
+  /// once the keys lie in several regions, because every duplicate then names an outdated region version.
   bool may_fit_again = false;
   StoreId busy_store;  ///< The store that refused the last attempt as busy; invalid after any other answer.
 
   bool may_have_effect() const { return maybe_applied || may_be_copied || may_fit_again; }
-  /// The result of the request as a whole. This is the one place that decides whether an outcome is unknown.
+  /// Returns the result of the whole request. This is the one place that decides whether an outcome is unknown.
   Status Verdict() const;
 };
 
-/// A single attempt that is under way. It is move-only, and dropping it gives the answer up.
+/// A handle to a single attempt that is in flight. It is move-only, and destroying it discards the reply.
 class PendingCall {
  public:
   PendingCall() = default;
@@ -63,17 +63,18 @@ class PendingCall {
   bool valid() const { return call_.valid(); }
   /// True once Get() would not suspend.
   bool ready() const { return call_.ready(); }
-  /// The reply, at the latest at the call's deadline. Suspends. Requires: valid(); called once.
+  /// Waits for the reply, at most until the call's deadline. Suspends. Requires: valid(), and no earlier call of Get.
   RpcReply Get() { return finish_(call_.Get()); }
 
  private:
   friend class Caller;
-  /// Traces the reply to a single attempt, and replaces its status by the verdict.
+  /// Completes a single attempt: it logs the reply, keeps a read from reporting an unknown outcome, and notifies the
+  /// ChangeScope of a write that may have taken effect.
   struct Finish {
     Runtime* runtime = nullptr;
     MethodEffect effect = MethodEffect::kRead;
     RpcMethod method;
-    std::string traced_request;  ///< Empty unless the log shows attempts.
+    std::string traced_request;  ///< The request as the debug log shows it; empty if that log level is off.
 
     void Trace(const RpcReply& reply) const;
     RpcReply operator()(RpcReply reply) const;
@@ -83,9 +84,9 @@ class PendingCall {
   Finish finish_;
 };
 
-/// Sends the requests of clients, stores and commands by the rules in their methods' rows (api/methods.h). It backs
-/// off, follows leaders, lengthens attempts that time out, traces each one at the log level `debug`, and decides
-/// whether a failed request may have taken effect. It tells the fiber's ChangeScope of every request that may have.
+/// Sends the requests of clients, stores and commands by the rules of kMethodTable (api/methods.h). It backs off,
+/// follows leaders, lengthens attempts that time out, logs each one at the level `debug`, and decides whether a failed
+/// request may have taken effect. It notifies the fiber's ChangeScope of requests that may have changed something.
 ///
 /// Many fibers may share one, and a temporary one is cheap. Errors besides those of the method: kTimeout if the request
 /// certainly had no effect, and kUnknownOutcome, which no read ever gets. A single attempt also has RpcClient's errors.
@@ -100,13 +101,13 @@ class Caller {
     NodeId node;
   };
 
-  /// Of `options`, only the timeouts and backoffs count. `random` spreads the pauses; by default the runtime's does.
-  /// The references outlive the caller and its pending calls.
+  /// Only the timeouts and backoffs of `options` are used. `random` adds jitter to the backoffs, and defaults to the
+  /// runtime's generator. The referenced objects must outlive the caller and its pending calls.
   Caller(Runtime& runtime, RpcClient& rpc, ClientOptions options = {}, std::optional<Random> random = std::nullopt);
 
-  /// Repeats the request at one store until that settles it or the deadline passes. Suspends.
+  /// Sends the request to one store, and retries until it gets a final answer or the deadline passes. Suspends.
   Result<Bytes> Call(StoreId store, const CallRequest& request, Deadline deadline);
-  /// Repeats the request at whichever of the router's stores leads. Suspends.
+  /// Sends the request to the leader among `members`, and retries until a final answer or the deadline. Suspends.
   Result<Bytes> Call(Router& members, const CallRequest& request, Deadline deadline);
 
   /// Makes a single attempt, which may last until the deadline. Suspends.
@@ -133,31 +134,31 @@ class Caller {
     return answers;
   }
 
-  // ---- The steps of a repeated request, for callers that choose the target of each attempt themselves. ----
+  // ---- The steps of a retried request, for callers that choose the target of each attempt themselves. ----
 
   /// Whether another attempt follows, and why.
   enum class Next : uint8_t { kDone, kFollowHint, kUseNewRoute, kLookUpRoute, kAwaitLeader, kAwaitCapacity };
-  /// An attempt that did not settle its request.
+  /// An attempt that got no final answer, so that its request may be retried.
   struct Failure {
     StoreId store;
     StatusCode code;
     std::optional<ErrorDetail> detail;
-    bool in_response;  ///< The RPC succeeded, and its response holds a refusal.
+    bool in_response;  ///< True if the RPC succeeded, but its response holds a region error.
     bool was_sent = true;
     bool unreachable = false;
   };
 
-  /// Calls `step`, which makes at most one attempt, until it is done or the deadline passes. Suspends.
+  /// Calls `step`, which makes at most one attempt, until it returns kDone or the deadline passes. Suspends.
   SendOutcome Send(const CallRequest& request, Deadline deadline, FunctionRef<Next(SendOutcome&)> step);
   /// Makes one attempt, and records in `outcome` what it may have done. Returns nullopt if no other attempt may follow.
   /// Suspends.
   std::optional<Failure> Attempt(StoreId store, const CallRequest& request, Deadline deadline, SendOutcome& outcome);
-  /// Makes one attempt at the store that `members` believes to lead, and tells it what the answer shows. Suspends.
+  /// Makes one attempt at the store that `members` believes to lead, and updates `members` from the answer. Suspends.
   Next TryLeader(Router& members, const CallRequest& request, Deadline deadline, SendOutcome& outcome);
-  /// Tells `router` what a failure says about where to send next. Does not suspend.
+  /// Updates `router` from a failure, such as with its leader hint, and returns how to retry. Does not suspend.
   Next Redirect(Router& router, const Failure& failure);
 
-  /// The pauses for one more operation. Does not suspend.
+  /// Returns the backoff schedule for a new operation, with jitter of its own. Does not suspend.
   Backoff NewBackoff() { return {options_.backoff_min, options_.backoff_max, random_.Split(++operations_)}; }
   /// Changes the longest pause of the operations that begin from now on.
   void set_backoff_max(Duration pause) { options_.backoff_max = pause; }
@@ -173,12 +174,12 @@ class Caller {
   ClientOptions options_;
   Random random_;
   uint64_t operations_ = 0;
-  /// Requests that back off from a busy store, by store and method. Often this caller's own requests have filled it, so
-  /// each of those that ends lets one retry at once.
+  /// The requests that back off from a busy store, by store and method number. Often this caller's own requests have
+  /// filled the store, so each answer other than kBusy wakes one waiting request.
   std::map<std::pair<StoreId, uint16_t>, WaitQueue> refused_;
 };
 
-/// kTimeout, naming the `last` error before the deadline, if there was one.
+/// Returns a kTimeout status whose message includes `last`, the last error before the deadline, unless that is Ok.
 Status DeadlinePassed(const Status& last);
 
 }  // namespace orrery

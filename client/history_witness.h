@@ -8,27 +8,27 @@ namespace orrery {
 class Clock;
 class PdClient;
 
-/// Asks whether the cluster still contains `moment`, and returns its present moment, with a new timestamp and the same
-/// keyspace. Suspends.
-///   kCompacted        the cluster has another history
+/// Checks that the cluster's history still contains the position `moment`, and returns the present position, with a new
+/// timestamp and the same keyspace. Suspends. The errors are:
+///   kCompacted        the cluster was created again, recovered or rolled back since
 ///   kNotFound         the moment's keyspace was deleted
-///   kVersionMismatch  the moment has an era, and the placement driver runs a release without eras
-///   kTimeout
+///   kVersionMismatch  the moment has a PD leadership id (`era`), but PD runs a release before 0.4.0
+///   kTimeout          PD did not answer before the deadline
 Result<Moment> CheckMoment(PdClient& pd, const Moment& moment, Deadline deadline);
 
-/// Notices when a cluster leaves the history that a long job has seen. Many fibers may share one.
+/// Detects that a cluster was created again, recovered or rolled back during a long job. Many fibers may share one.
 class HistoryWitness {
  public:
-  /// `pd` outlives it. If it is null, the cluster has no placement driver, and every call succeeds.
+  /// `pd` must outlive it. If `pd` is null, the cluster has no PD, and every call succeeds.
   HistoryWitness(PdClient* pd, Moment seen) : pd_(pd), seen_(seen) {}
 
-  /// The latest moment that it has seen.
+  /// Returns the latest position in the cluster's history that was observed.
   const Moment& seen() const { return seen_; }
 
-  /// Ok if the cluster contains all moments that it has seen. Then it has seen the present. Errors of CheckMoment.
-  /// Suspends.
+  /// Checks that the cluster's history still contains seen(), and then advances seen() to the present. It has the
+  /// errors of CheckMoment. Suspends.
   Status Confirm(Deadline deadline);
-  /// As Confirm, but at most once a second. No cluster is stopped, copied and started again in less.
+  /// Calls Confirm, unless Glance did so successfully within the last second. A rollback takes longer than that.
   Status Glance(Clock& clock, Deadline deadline);
 
  private:

@@ -21,13 +21,14 @@ using ProcessInfos = std::map<StoreId, Result<clusterpb::ProcessInfo>>;
 
 /// Decodes the reply to ClusterMethod::kInspect. Does not suspend.
 Result<clusterpb::ProcessInfo> ProcessInfoOf(const RpcReply& reply);
-/// Asks all of `stores` at once. Suspends until each has answered or `deadline` has passed.
+/// Requests the ProcessInfo of all `stores` in parallel. Suspends until each has answered or `deadline` has passed.
 ProcessInfos InspectProcesses(Runtime& runtime, RpcClient& rpc, const std::set<StoreId>& stores, Deadline deadline);
-/// Asks all of `stores` at once who they are. Every user may, and every release answers. Suspends.
+/// Requests the identity of all `stores` in parallel. Every user may call it, and every release answers. Suspends.
 std::map<StoreId, Result<IdentifyResponse>> IdentifyStores(Runtime& runtime, RpcClient& rpc,
                                                            const std::vector<StoreId>& stores, Deadline deadline);
-/// Ok once the process's directory durably refuses programs that do not support `version`. Safe to repeat.
-/// kVersionMismatch: its program does not support it. kUnavailable: the store has another incarnation. Suspends.
+/// Makes the process's data directory durably refuse programs that do not support cluster version `version`. It is safe
+/// to repeat. Fails with kVersionMismatch if the process's own program does not support the version, and with
+/// kUnavailable if the store has another incarnation. Suspends.
 Status PrepareVersion(Runtime& runtime, RpcClient& rpc, const StoreLife& process, uint32_t version, Deadline deadline);
 
 }  // namespace orrery

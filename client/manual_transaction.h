@@ -11,20 +11,21 @@ namespace orrery {
 /// Sends the steps of a transaction one by one, in any keyspace, and never cleans up: workloads and tests use it to
 /// stop halfway. All steps suspend. Errors: kTimeout (the outcome is unknown), kConflict, or the store's refusal.
 struct ManualTransaction {
-  RegionCaller& regions;  ///< Outlives this.
+  RegionCaller& regions;  ///< Must outlive the transaction.
   Keyspace keyspace;
   Timestamp start;
   Bytes primary;
   uint64_t ttl_ms = 0;
   Timestamp min_commit = {};
-  std::vector<Bytes> secondaries = {};  ///< If there are any, prewrites ask for async commit.
+  /// The keys other than the primary. If there are any, prewrites request async commit.
+  std::vector<Bytes> secondaries = {};
 
-  /// True if the store has accepted async commit.
+  /// Prewrites one key, and returns whether the store accepted async commit.
   Result<bool> Prewrite(const Bytes& key, const Bytes& value, Deadline deadline) const;
   /// Takes a pessimistic lock, waiting up to a second for another holder.
   Status Lock(const Bytes& key, Deadline deadline) const;
   Status Commit(const Bytes& key, Timestamp commit, Deadline deadline) const;
-  /// The lock and all versions of `key`, of any transaction. Resolves nothing.
+  /// Returns the lock and all versions of `key`, whichever transaction wrote them. It resolves no lock.
   Result<kvrpcpb::MvccInfo> Inspect(const Bytes& key, Deadline deadline) const;
 
   /// Sends any request to the region of `key`. Key errors stay in the response.

@@ -7,11 +7,11 @@
 #include "api/limits.h"
 #include "api/region.h"
 
-/// How KvClient spells its users' keys and ranges for stores. Internal; nothing here suspends.
+/// Internal helpers with which KvClient encodes its users' keys and ranges for stores. Nothing here suspends.
 namespace orrery::raw_keys {
 
-/// A bound may be longer than any key: a scan continues at its last key plus a zero byte. Stores are sent the first
-/// possible key after such a bound, or the end of the keyspace.
+/// Encodes a range bound as stores receive it. A bound may be longer than any key, because a scan continues at its last
+/// key plus a zero byte. Such a bound becomes the first possible key after it, or the end of the keyspace.
 inline Bytes PlainBound(Keyspace keyspace, ByteView bound) {
   Bytes plain = PlainKey(KeyMode::kRaw, keyspace, bound.substr(0, kKeyBytesMax));
   if (bound.size() <= kKeyBytesMax) return plain;
@@ -20,7 +20,7 @@ inline Bytes PlainBound(Keyspace keyspace, ByteView bound) {
   return plain;
 }
 
-/// A range as it is sent, and as regions are compared with it.
+/// A range of raw keys in two encodings: as it is sent to stores, and as row keys for comparing with region bounds.
 struct PlainRange {
   PlainRange(Keyspace keyspace, ByteView start, const std::optional<Bytes>& end)
       : first(PlainBound(keyspace, start)),
@@ -28,7 +28,7 @@ struct PlainRange {
         first_row(Memcomparable(first)),
         end_row(Memcomparable(behind)) {}
 
-  /// Whether nothing of it lies behind `region`.
+  /// Returns whether the range ends at or before the end of `region`.
   bool EndsIn(const Region& region) const { return region.end.empty() || region.end >= end_row; }
 
   Bytes first;
@@ -37,8 +37,8 @@ struct PlainRange {
   Bytes end_row;
 };
 
-/// The first key of a region, as stores are sent it. The next region of a walk may have been merged with the last one,
-/// so the request must say where to go on. `otherwise`: for borders at which no merge can happen.
+/// Encodes a region boundary as the key at which a scan continues. The request must name that key, because the next
+/// region may have been merged with the previous one. Returns `otherwise` if no merge can happen at `border`.
 inline Bytes PlainBorder(const Bytes& border, Bytes otherwise) {
   const Result<RowKeyParts> parts = ParseRowKey(border);
   return MayMergeAt(border) ? PlainBound(parts->keyspace, parts->user_key) : std::move(otherwise);

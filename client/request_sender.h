@@ -16,32 +16,34 @@ class RequestSender {
  public:
   using Route = std::shared_ptr<RegionCache::Route>;
 
-  /// Where one attempt goes.
+  /// The target of one attempt, for which the request is encoded.
   struct Attempt {
     const Region& region;
     StoreId store;
     bool is_retry;
   };
-  /// Borrows its functions. They must not suspend.
+  /// A request that is encoded anew for each attempt. It borrows its functions, which must not suspend.
   struct Request {
     RpcMethod method;
-    /// The bytes of one attempt; nullopt if the request does not fit that region.
+    /// Returns the serialized request for one attempt, or nullopt if that region does not hold all of its keys.
     FunctionRef<std::optional<Bytes>(const Attempt&)> encode;
-    /// Finds the refusal in a typed response. Without it, refusals come as errors of the RPC.
+    /// Extracts a region error from a successful response. If unset, only RPC errors are refusals.
     std::optional<FunctionRef<std::optional<RegionRefusal>(const Bytes& payload)>> refusal_in = {};
-    Duration patience = {};  ///< The least time for one attempt; 0: as the options say.
+    Duration patience = {};  ///< The minimum timeout of one attempt. With zero, the options decide alone.
   };
 
-  /// Requires: options.Validate().ok(). The references outlive the sender. Backoffs are drawn from `random`.
+  /// Requires: options.Validate().ok(). The referenced objects must outlive the sender. `random` jitters the backoffs.
   RequestSender(Runtime& runtime, RpcClient& rpc, ClientOptions options, Random random);
 
-  /// Sends to whichever region holds `place`, following splits and moves. kEpochNotMatch: the request does not fit it.
+  /// Sends to whichever region holds the key position `place`, following splits and moves. The outcome is
+  /// kEpochNotMatch if that region does not hold all of the request's keys.
   SendOutcome SendToPlace(const KeyPlace& place, const Request& request, Deadline deadline);
-  /// Sends a request that was cut for the region of `route`. kEpochNotMatch: the region has changed; cut it anew.
+  /// Sends a request whose keys all lie in the region of `route`. The outcome is kEpochNotMatch if the route is stale;
+  /// the caller must then split the keys by region again.
   SendOutcome SendToRegion(const Route& route, const Request& request, Deadline deadline);
-  /// Sends to the leader of the first region, among the stores of the options and those that they name.
+  /// Sends to the leader of the first region, searching the configured stores and the stores that they name.
   SendOutcome SendToFirstRegion(RpcMethod method, const Bytes& request, Deadline deadline);
-  /// The region that holds a place. kTimeout.
+  /// Returns the route to the region that holds a key position. Fails with kTimeout, or if access is denied.
   Result<Route> Locate(const KeyPlace& place, Deadline deadline);
 
   Backoff NewBackoff() { return caller_.NewBackoff(); }
@@ -62,8 +64,8 @@ class RequestSender {
   Runtime& runtime_;
   Caller caller_;
   RegionFinder regions_;
-  /// The timeouts of requests that left their region, by deadline and method. They come back with the same deadline
-  /// once the region is looked up; if they began with the shortest attempt again, a slow one would never be answered.
+  /// The number of timed-out attempts of requests whose route was evicted, by deadline and method. Such a request is
+  /// resent with the same deadline. If it restarted at the shortest timeout, a slow one would never be answered.
   std::map<std::pair<Instant, uint16_t>, size_t> unanswered_;
 };
 

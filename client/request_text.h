@@ -10,24 +10,24 @@ namespace google::protobuf {
 class Message;
 }
 
-/// Raw and transactional requests and replies as single lines, for debug logs. Fields have their protobuf names and
-/// are left out at their defaults. Keys are quoted and escaped; values appear only as their size. Any bytes are
+/// Formats raw and transactional requests and replies as single lines, for debug logs. Fields have their protobuf names
+/// and are left out at their defaults. Keys are quoted and escaped; values appear only as their size. Any bytes are
 /// accepted. Nothing suspends. Each call parses its message, so check the log level first, as ORRERY_LOG does.
 namespace orrery {
 
-/// `KvCommit store 2 region 7 epoch 3.1 start_version=5 keys=["a" "b"] commit_version=9`. For a method of another
-/// service, or a malformed request, only the size follows the store.
+/// Formats a request, such as `KvCommit store 2 region 7 epoch 3.1 start_version=5 keys=["a" "b"] commit_version=9`.
+/// For a method of another service, or a malformed request, only the size follows the store.
 std::string RequestText(RpcMethod method, StoreId store, ByteView request);
 
-/// "ok" or "refused" and the fields of the response, or "failed" and the error of the RPC. "refused" means that the
-/// response holds an error or a blocking lock, even if only for one of its keys.
+/// Formats a reply as "ok" or "refused" and the response's fields, or as "failed" and the RPC's error. "refused" means
+/// that the response holds an error or a blocking lock, even if only for one of its keys.
 std::string ReplyText(RpcMethod method, const RpcReply& reply);
 
-/// For callers that may show values, or that hold the message already.
+/// A function that formats a stored value, for callers that may show more than its size.
 using ValuePrinter = std::string (*)(ByteView value);
-/// The fields of a request, each after a blank.
+/// Formats the fields of a parsed request, each preceded by a space.
 std::string FieldsText(const google::protobuf::Message& request, ValuePrinter values);
-/// As ReplyText, of a response that arrived.
+/// Formats a parsed response as "ok" or "refused", followed by its fields.
 std::string ResponseText(const google::protobuf::Message& response, ValuePrinter values);
 
 }  // namespace orrery

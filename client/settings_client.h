@@ -5,17 +5,17 @@
 
 #include "client/pd_client.h"
 
-/// The settings that can change while a cluster runs (pd/settings.h). Both functions suspend, and have the errors of
-/// PdClient, and kVersionMismatch while members of the placement driver run release 00001bd.
+/// Reads and changes the settings that can change while a cluster runs (pd/settings.h). Both functions suspend. They
+/// have the errors of PdClient, and fail with kVersionMismatch while members of PD run release 0.1.0.
 namespace orrery {
 
-/// Values by name, as operators write them.
+/// The values of settings by name, in the text form that operators write.
 using ClusterSettings = std::map<std::string, std::string>;
 
-/// Linearizable.
+/// Returns all settings. The read is linearizable.
 Result<ClusterSettings> ReadSettings(PdClient& pd, Deadline deadline);
-/// Applies all of `changes` or none, and returns all settings. kInvalidArgument names a wrong name or value; kConflict:
-/// there are too few stores for the replicas.
+/// Applies `changes` atomically, and returns all settings. Fails with kInvalidArgument for a wrong name or value, and
+/// with kConflict if there are too few stores for the replicas.
 Result<ClusterSettings> ChangeSettings(PdClient& pd, const ClusterSettings& changes, Deadline deadline);
 
 }  // namespace orrery

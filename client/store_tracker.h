@@ -10,9 +10,9 @@ namespace orrery {
 class RpcClient;
 struct Runtime;
 
-/// Starts a fiber that asks one store for the addresses of all stores every two seconds, and adds them to the process's
-/// address book. Router::Miss finds them there, so even an idle client outlasts the stores that it began with.
-/// One per client process. `stores` is not empty; the references outlive the task. Does not suspend.
+/// Starts a fiber that fetches the addresses of all stores every two seconds, and adds them to the process's address
+/// book. Router::Miss finds them there, so even an idle client survives the replacement of its initial stores. Start
+/// one per client process. `stores` must not be empty, and the references must outlive the task. Does not suspend.
 [[nodiscard]] Task TrackStores(Runtime& runtime, RpcClient& rpc, std::vector<StoreId> stores);
 
 }  // namespace orrery

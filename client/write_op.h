@@ -10,16 +10,18 @@
 /// The arguments and results of the deprecated KvClient::Write and KvClient::Apply (docs/operate/upgrades.md).
 namespace orrery {
 
-/// Mutations in one batch, at most.
+/// The maximum number of mutations in one batch.
 constexpr size_t kBatchOpsMax = 4096;
 
+/// The operation that a WriteOp performs.
 enum class WriteKind : uint8_t {
-  kPut = 1,             ///< key := value.
-  kDelete = 2,          ///< Removes key; ok if it is not there.
-  kCompareAndSwap = 3,  ///< If key's value is `expected` (nullopt: absent), sets it to `value` (nullopt: removes).
-  kBatch = 4,           ///< All mutations, atomically, in order.
+  kPut = 1,             ///< Sets `key` to `value`.
+  kDelete = 2,          ///< Removes `key`, and succeeds even if it is absent.
+  kCompareAndSwap = 3,  ///< Sets `key` to `value` if it holds `expected`. In both, nullopt means absent.
+  kBatch = 4,           ///< Applies all mutations of `batch` atomically, in order.
 };
 
+/// One put or delete in a batch.
 struct Mutation {
   Bytes key;
   Bytes value;
@@ -28,7 +30,7 @@ struct Mutation {
   bool operator==(const Mutation&) const = default;
 };
 
-/// One write. Which fields count depends on `kind`.
+/// One write to raw keys. `kind` determines which of the other fields are used.
 struct WriteOp {
   WriteKind kind = WriteKind::kPut;
   Bytes key;
@@ -44,14 +46,15 @@ struct WriteOp {
   bool operator==(const WriteOp&) const = default;
 };
 
-/// kInvalidArgument or kTooLarge naming the field that is out of its limits.
+/// Checks a write's limits. Fails with kInvalidArgument or kTooLarge, naming the field that exceeds them.
 Status ValidateWrite(const WriteOp& op);
 
+/// The result of a WriteOp.
 struct WriteResponse {
   bool applied = false;  ///< False only for a compare-and-swap whose expectation did not hold.
   /// For a compare-and-swap that did not apply: the value found, nullopt if absent.
   std::optional<Bytes> current;
-  /// A position in the log of the key's region at or after the write; zero if no leader told it before the deadline.
+  /// An index in the Raft log of the key's region, at or after the write. Zero if no leader reported one in time.
   LogIndex index;
 
   bool operator==(const WriteResponse&) const = default;

@@ -17,76 +17,80 @@ class KvClient;
 
 namespace orrery::backup {
 
-/// All rows of a cluster, or of one keyspace; only raw ones unless `transactional`. In key order.
+/// Returns the sorted row ranges that a backup of `keyspace` covers; nullopt means all keyspaces. Transactional rows
+/// are included only if `transactional` is set.
 std::vector<KeySpan> ScopeOf(std::optional<Keyspace> keyspace, bool transactional);
 bool IsRawRange(const KeySpan& range);
-/// `ranges`, cut at `borders`. Both are in order.
+/// Splits `ranges` at the keys in `borders`. Both must be sorted.
 std::vector<KeySpan> DivideAt(const std::vector<KeySpan>& ranges, const std::vector<Bytes>& borders);
-/// "raw key apple of keyspace 0".
+/// Describes a row key for messages, such as "raw key apple of keyspace 0".
 std::string DescribeRowKey(ByteView row_key);
 
-/// A cluster as backups and restores reach it. Many fibers may share one. Functions that return a Status or a Result
-/// suspend; they retry while the cluster changes, and end with kTimeout once a single step has taken `patience`.
+/// The client through which backups and restores access a cluster. Many fibers may share one. Functions that return a
+/// Status or a Result suspend. They retry while regions change, and fail with kTimeout if one step exceeds `patience`.
 class Cluster {
  public:
   using Route = RegionCaller::Route;
 
-  /// `pd` is null in a cluster without a placement driver. The references outlive it.
+  /// `pd` is null in a cluster without PD. `patience` is the timeout of one step. The arguments must outlive it.
   Cluster(Runtime& runtime, RpcClient& rpc, KvClient& kv, PdClient* pd, ClientOptions options, Duration patience);
 
   Runtime& runtime() { return runtime_; }
   RpcClient& rpc() { return rpc_; }
   RegionCaller& regions() { return regions_; }
   PdClient* pd() { return pd_; }
-  /// When a step that begins now is given up.
+  /// Returns the deadline of a step that begins now.
   Deadline Soon() const;
 
-  /// Calls `step(route, at)` with the region that holds `at`, beginning at range.begin, until the range is covered.
-  /// It returns where to go on, behind `at`; or kEpochNotMatch, to be called again.
+  /// Iterates over `range` by calling `step(route, at)` with the region that holds `at`, beginning at range.begin.
+  /// `step` returns the key at which to continue, which must be after `at`, or kEpochNotMatch to be called again.
   Status Walk(const KeySpan& range, FunctionRef<Result<Bytes>(const Route& route, const Bytes& at)> step);
-  /// Calls `attempt` with the region that holds a key, again while it returns kEpochNotMatch.
+  /// Calls `attempt` with the region that holds `row_key`, and retries for as long as it returns kEpochNotMatch.
   Status AtKey(const Bytes& row_key, Deadline deadline, FunctionRef<Status(const Route&)> attempt);
-  /// Where the region of `route` ends, at most at `end`.
+  /// Returns the end of the region of `route`, or `end` if that comes first.
   static Bytes EndWithin(const Route& route, const Bytes& end);
 
-  /// Asks the leader of a region, as RegionCaller::Ask. A failure in the response becomes the error.
+  /// Sends a request to a region's leader with RegionCaller::Ask, and returns a failure in the response as the error.
   template <class Request, class Response>
   Status Ask(const Route& route, StoreMethod method, Request& request, Response& response, Deadline deadline) {
     ORRERY_RETURN_IF_ERROR(regions_.Ask(route, method, request, response, deadline));
     return StatusOf(response.failure());
   }
-  /// Asks one store once.
+  /// Sends a request to one store, without retrying.
   Status AskStore(uint64_t store, StoreMethod method, const google::protobuf::MessageLite& request,
                   google::protobuf::MessageLite& response, Deadline deadline);
   static Status StatusOf(const backuppb::Failure& failure);
 
-  /// As RowSource::Read: transactional rows as of `at`, resolving the locks in the way; raw rows as they are now.
-  /// The fence of `job` does not keep it out.
+  /// Reads one page of `range`, like RowSource::Read. Transactional rows are read as of `at`, resolving blocking locks,
+  /// and raw rows as they are now. The read passes through the fence of `job`; 0 means no job.
   Result<RowSource::Page> Read(const KeySpan& range, size_t bytes_max, Timestamp at, uint64_t job = 0);
-  /// Proposes `change`, if there is one, and returns the region's fences.
+  /// Returns the region's fences, after proposing `change` unless that is null.
   Result<Fences> AskFences(const Route& route, const Fence* change);
-  /// The jobs that close any of `ranges`, each in its latest phase. Adds the regions' borders to `borders`.
+  /// Returns the fence of each job that overlaps `ranges`, in the latest phase that any region has. Unless `borders` is
+  /// null, the keys at which the regions' parts of `ranges` end are added to it, and it is sorted.
   Result<std::vector<Fence>> ListFences(const std::vector<KeySpan>& ranges, std::vector<Bytes>* borders = nullptr);
 
-  /// Requires: pd().
+  /// Returns a new timestamp from PD. Requires: pd() is not null.
   Result<Timestamp> Now() { return pd_->GetTimestamp(Soon()); }
-  /// Names by id; only the default keyspace without a placement driver.
+  /// Returns the names of the keyspaces by id. A cluster without PD has only the default keyspace.
   Result<std::map<uint32_t, std::string>> Keyspaces();
-  /// As PdAdminMethod::kKeyspaceLives. A placement driver of an earlier release tells only which keyspaces exist.
+  /// Returns the lifetimes of the keyspaces that were not yet deleted at `since`. If PD runs a release before 0.4.0,
+  /// the result only lists the keyspaces that exist now.
   Result<KeyspaceLives> KeyspaceLivesSince(Timestamp since);
   /// Removes from `names` the keyspaces whose deletion has begun: they may have lost some of their rows.
   Status DropDeletedKeyspaces(std::map<uint32_t, std::string>& names);
-  /// As AccessClient::Export. Empty without a placement driver.
+  /// Returns the users and roles as a blob of AccessClient::Export, which is empty in a cluster without PD.
   Result<Bytes> ExportAccess();
-  /// As AccessClient::Import, then has the stores fetch the result. Returns those not reached. Requires: pd().
+  /// Imports a blob of ExportAccess and makes all stores fetch the result. Returns the stores that did not answer.
+  /// Requires: pd() is not null.
   Result<std::vector<StoreId>> ImportAccess(ByteView exported);
-  /// kVersionMismatch unless the cluster's version has `needed`.
+  /// Fails with kVersionMismatch unless the cluster's version has the feature `needed`.
   Status CheckUpgraded(Feature needed = Feature::kFences);
-  /// Not zero, and unlike any other that this or another process draws.
+  /// Returns a random id that is not zero, and in practice unique among all processes.
   uint64_t NewId() { return ids_.NextU64() | 1; }
 
  private:
-  /// Where the placement driver believes that regions end, in order. Empty if it does not say.
+  /// Returns the sorted region boundaries that PD knows, which may be stale. Empty if PD is absent or does not answer.
   std::vector<Bytes> GuessBorders();
   Status ClearLocks(const backuppb::ExportResponse& response, Timestamp at, KnownLocks& known, Deadline deadline);
 
@@ -97,7 +101,7 @@ class Cluster {
   Duration patience_;
   Random ids_;
   RegionCaller regions_;
-  std::map<uint32_t, LockResolver> resolvers_;  ///< By keyspace.
+  std::map<uint32_t, LockResolver> resolvers_;  ///< One lock resolver for each keyspace id.
   TaskGroup resolving_;
 };
 

@@ -135,7 +135,7 @@ class Follower {
     return is_held ? Status::Ok() : Status(StatusCode::kCompacted, "the GC hold " + Printable(open_.hold) + " is gone");
   }
 
-  /// Only as far as changes are durable.
+  /// Advances the hold on garbage collection, but not past the changes that are durably stored.
   Status RaiseHold() {
     if (options_.is_retry && !has_written_) return Status::Ok();
     ORRERY_RETURN_IF_ERROR(CheckHeld());

@@ -11,9 +11,9 @@ struct Runtime;
 
 namespace orrery::backup {
 
-/// Asks the placement driver for region borders at `row_keys`, which are in order, and to scatter the new regions over
-/// the stores, so that a restore or a first load does not write everything to one. It gives up on what takes long:
-/// regions also split and move by themselves. Returns whether all borders exist. Suspends.
+/// Asks PD to split regions at the sorted `row_keys` and to scatter the new regions over the stores, so that a restore
+/// or an initial load does not write everything to one store. It gives up on slow steps, because regions also split and
+/// move by themselves. Returns whether all the boundaries exist. Suspends.
 bool SpreadRegions(Runtime& runtime, PdClient& pd, const std::vector<Bytes>& row_keys);
 
 }  // namespace orrery::backup

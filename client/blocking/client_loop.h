@@ -11,31 +11,32 @@
 
 namespace orrery {
 
-/// Where the calls of a ClusterClient run: on a thread of its own in a program, on the caller's fiber in the simulator.
-/// It is also the client's only source of time and randomness. To wait is to block or to suspend, accordingly.
+/// Runs the calls of a ClusterClient, and is its only source of time and randomness. In a program the calls run on a
+/// dedicated thread, and waiting blocks. In the simulator they run on the caller's fiber, and waiting suspends.
 class ClientLoop {
  public:
+  /// The fiber-based clients that a job may use while it runs.
   struct Clients {
     KvClient& kv;
     TransactionClient& transactions;
     RpcClient& rpc;
     PdClient& pd;
-    Deadline deadline;  ///< Of this call.
+    Deadline deadline;  ///< The deadline of the ClusterClient call that the job serves.
   };
   using Job = std::function<void(const Clients&)>;
 
-  /// A client that owns `loop`. `timeout` is that of the loop's deadlines.
+  /// Creates a ClusterClient that owns `loop`. `timeout` must be the timeout from which the loop computes deadlines.
   static ClusterClient MakeClient(std::unique_ptr<ClientLoop> loop, std::chrono::milliseconds timeout,
                                   ClusterId cluster);
   virtual ~ClientLoop() = default;
 
-  /// Waits until `job`, which may suspend, has returned. Not from a job.
+  /// Runs `job`, which may suspend, and waits until it has returned. Must not be called from a job.
   virtual void Run(const Job& job) = 0;
-  /// Why stores could not be reached, each after "; ". From a job.
+  /// Returns the reasons why stores could not be reached, each preceded by "; ". Must be called from a job.
   virtual std::string ConnectErrors() const = 0;
-  /// Monotonic time, since any origin. Not from a job.
+  /// Returns monotonic time, from an arbitrary origin. Must not be called from a job.
   virtual Duration Now() = 0;
-  /// Waits for a random span of at most `longest`. Not from a job.
+  /// Waits for a random time of at most `longest`. Must not be called from a job.
   virtual void PauseUpTo(Duration longest) = 0;
 };
 

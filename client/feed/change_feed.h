@@ -19,8 +19,9 @@ namespace orrery {
 
 class PdClient;
 
+/// One event of a change feed: a committed put or delete of a row, or the reset of a range of rows.
 struct FeedEvent {
-  /// Stored in backups: never renumber.
+  /// The type of an event. Backups store these numbers, so they must never change.
   enum class Kind : uint8_t {
     kReset = 0,  ///< The rows from `row_key` up to `end` are gone. Those that exist follow as puts of the same commit.
     kPut = 1,
@@ -31,36 +32,41 @@ struct FeedEvent {
   Bytes row_key = {};
   Bytes value = {};
   Timestamp commit = {};
-  Timestamp start = {};  ///< With `commit`, it names the transaction. Zero in snapshots and resets.
+  /// The transaction's start timestamp, which with `commit` identifies it. Zero in snapshots and resets.
+  Timestamp start = {};
   Bytes end = {};
-  /// Of a reset by a range deletion. From `commit` until just before this, the feed may lack changes of these rows.
+  /// For a reset that a range deletion caused, the timestamp by which history was erased; otherwise zero. The feed may
+  /// lack changes of these rows from `commit` until just before this timestamp.
   Timestamp erased_at = {};
 
-  /// The order of delivery.
+  /// Orders events as the feed delivers them.
   friend bool operator<(const FeedEvent& a, const FeedEvent& b) {
     return std::tie(a.commit, a.start, a.row_key, a.kind) < std::tie(b.commit, b.start, b.row_key, b.kind);
   }
 };
 
+/// The result of one call of ChangeFeed::Next.
 struct FeedBatch {
   std::vector<FeedEvent> events;
-  /// All commits up to it have been delivered now, and ChangeFeed::cursor names it. Zero: it has not moved.
+  /// All commits up to this timestamp have now been delivered. Zero if the checkpoint has not advanced.
   Timestamp checkpoint;
 };
 
+/// Selects which changes a ChangeFeed delivers, and limits its memory and polling.
 struct FeedOptions {
   FeedScope scope = {};
-  Timestamp from = {};  ///< It delivers the commits after this. Zero: those after its first call.
-  /// Takes the place of `from` for a consumer that has seen the state of this moment, and must not get the changes of
-  /// another history.
+  Timestamp from = {};  ///< The feed delivers the commits after this timestamp. Zero means the time of its first call.
+  /// If set, replaces `from` with an earlier feed's cursor. The feed then fails if the cluster's history no longer
+  /// contains that position, for example after a rollback.
   std::optional<Moment> cursor = {};
-  Timestamp until = {};    ///< It delivers no commits after this. Zero: no end.
-  bool snapshot = false;   ///< It begins with a reset of the scope, and all rows as of `from`.
-  bool keys_only = false;  ///< Puts come without their values.
-  /// False: only the changes of each key come in order, which makes catching up faster.
+  Timestamp until = {};    ///< The feed delivers no commits after this timestamp. Zero means no end.
+  bool snapshot = false;   ///< If true, the feed begins with a reset of the scope and all rows as of `from`.
+  bool keys_only = false;  ///< If true, puts are delivered without their values.
+  /// If false, only the changes of each single key are in commit order, which makes catching up faster.
   bool ordered = true;
-  size_t buffer_bytes = size_t{64} << 20;  ///< About so much is kept for ordering. Larger transactions come in parts.
-  size_t page_bytes = size_t{1} << 20;     ///< Of one response.
+  /// The approximate limit on the events buffered for ordering. Larger transactions are delivered in several batches.
+  size_t buffer_bytes = size_t{64} << 20;
+  size_t page_bytes = size_t{1} << 20;  ///< The size limit of one store's response.
   Duration poll = milliseconds(50);
   Duration idle_poll = seconds(2);  ///< While nothing is written, the checkpoint moves this often.
 };
@@ -69,36 +75,37 @@ struct FeedOptions {
 /// fiber uses it at a time.
 class ChangeFeed {
  public:
-  /// The references outlive it.
+  /// The referenced objects must outlive the feed.
   ChangeFeed(RegionCaller& regions, RpcClient& rpc, PdClient& pd, FeedOptions options);
 
-  /// Checks the options against the cluster, and fixes where the feed begins. Next calls it if the caller has not.
-  /// Errors as of Next. Suspends.
+  /// Checks the options against the cluster, and determines where the feed begins. Next calls it if the caller has not.
+  /// It has the errors of Next. Suspends.
   Status Open(Deadline deadline);
   /// Waits for events or a later checkpoint. After an error nothing is lost, and it may be called again.
-  ///   kTimeout          says what holds the feed back
-  ///   kCompacted        it stands behind the GC safe point, or the cluster has another history than it has seen
+  ///   kTimeout          the message says what holds the feed back
+  ///   kCompacted        the feed is behind the GC safe point, or the cluster's history no longer contains its position
   ///   kNotFound         its keyspace was deleted
   ///   kInvalidArgument  the scope is invalid or not permitted, or `from` lies in the future
   ///   kVersionMismatch  the cluster is not upgraded
   /// Suspends. Requires: !has_ended().
   Result<FeedBatch> Next(Deadline deadline);
-  /// The last checkpoint, from which a new feed may go on. Requires: it is open.
+  /// Returns the last checkpoint, from which a new feed can resume. Requires: Open has succeeded.
   Moment cursor() const {
     return {.at = checkpoint_, .era = witness_.seen().era, .keyspace = witness_.seen().keyspace};
   }
   bool has_ended() const { return options_.until != Timestamp() && !in_snapshot_ && checkpoint_ >= options_.until; }
 
  private:
-  /// Keys whose commits up to `at` have been fetched.
+  /// A range of keys whose commits up to `at` have been fetched.
   struct Position {
     KeySpan keys;
     Timestamp at;
     bool is_misrouted = false;
-    std::optional<QuietRanges::Replicas> quiet = {};  ///< Set if its last answer has called it quiet.
+    /// Set if the leader's last answer reported the range as quiet, so that it need not be polled.
+    std::optional<QuietRanges::Replicas> quiet = {};
   };
   struct Request;
-  /// How far the feed had come before a Fetch.
+  /// The feed's state before a Fetch, to which it returns if PD's leadership changed meanwhile.
   struct Progress {
     std::vector<Position> pending;
     std::vector<Position> done;
@@ -129,22 +136,23 @@ class ChangeFeed {
   const FeedOptions options_;
 
   HistoryWitness witness_;
-  /// Set while the placement driver has not confirmed that the last Fetch read this history. Nothing is released then.
+  /// Set until PD confirms that the last Fetch read the history that the feed follows. No event is delivered meanwhile.
   std::optional<Progress> unconfirmed_;
-  Timestamp checkpoint_;  ///< The least of all positions. Zero until it has begun.
-  // A round brings all positions up to `to_`, but for those that locks hold back. These three cover the scope.
+  Timestamp checkpoint_;  ///< The timestamp up to which all commits have been delivered. Zero before Open.
+  // A round advances all positions to `to_`, except those that locks block. Together, `pending_`, `done_` and `quiet_`
+  // cover the scope.
   Timestamp to_;
   std::vector<Position> pending_;
   std::vector<Position> done_;
   QuietRanges quiet_;
-  bool keeps_to_ = false;  ///< Until the checkpoint has reached it.
-  bool streams_ = false;   ///< Until then, events are delivered as they come.
+  bool keeps_to_ = false;  ///< If true, new rounds reuse `to_` until the checkpoint has reached it.
+  bool streams_ = false;   ///< If true, events are delivered as they arrive, without waiting for the checkpoint.
   bool in_snapshot_ = false;
   std::vector<FeedEvent> events_;
   size_t buffered_bytes_ = 0;
 
   Instant round_began_ = Instant::Min();
-  std::map<StoreId, uint64_t> activity_;  ///< As the stores have told it in this round.
+  std::map<StoreId, uint64_t> activity_;  ///< The write activity counter that each store reported in this round.
   std::map<StoreId, uint64_t> earlier_activity_;
   bool is_round_calm_ = false;
   std::string blocker_;

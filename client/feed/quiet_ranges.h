@@ -18,53 +18,55 @@ namespace orrery {
 class RpcClient;
 struct Runtime;
 
-/// The ranges of keys that a change feed does not ask about. Their leaders have called them quiet, and no store with a
-/// replica has listed their regions as changed since. They move on together, by one request to each of these stores.
+/// The key ranges that a change feed need not poll one by one. Their leaders reported them as quiet, and no store with
+/// a replica has listed their regions as changed since. They all advance with one request to each of those stores.
 class QuietRanges {
  public:
-  /// What a quiet answer depends on.
+  /// The region of a quiet range and the stores of its replicas, any of which may report a change.
   struct Replicas {
     RegionId region;
     std::vector<StoreId> stores;
   };
 
-  /// The references outlive it.
+  /// The referenced objects must outlive it.
   QuietRanges(Runtime& runtime, RpcClient& rpc) : runtime_(runtime), rpc_(rpc) {}
 
   bool empty() const { return ranges_.empty(); }
-  /// No commit to them up to this timestamp is left to fetch.
+  /// Returns the timestamp up to which the quiet ranges have no commits left to fetch.
   Timestamp at() const { return at_; }
 
-  /// Takes `keys`, which were called quiet at `resolved` since the last Renew. False: the feed has to go on asking.
-  /// Does not suspend.
+  /// Adds `keys`, which their leader reported as quiet at `resolved` after the last Renew. Returns false if they cannot
+  /// be added yet, so that the feed must keep polling them. Does not suspend.
   bool Add(const KeySpan& keys, Timestamp resolved, const Replicas& replicas);
-  /// Sends `request`, which has no questions, to the stores. Gives back the ranges that may have changed after at();
-  /// the others are complete up to the request's `to`. Suspends briefly.
+  /// Sends `request`, which must have no questions, to the stores. Removes and returns the ranges that may have changed
+  /// after at(); the others have no commits up to the request's `to`. Suspends briefly.
   std::vector<KeySpan> Renew(feedpb::ChangesRequest request, Deadline deadline);
-  /// Moves at() to where the last Renew has brought them.
+  /// Advances at() to the `to` of the last Renew's request.
   void Confirm() { at_ = renewed_; }
-  /// Gives back all ranges, which stand at at().
+  /// Removes and returns all ranges. Their commits have been fetched up to at().
   std::vector<KeySpan> TakeAll();
 
-  // For a feed that waits for the next write. These change nothing.
+  /// Returns the stores that hold a replica of any quiet range.
   std::vector<StoreId> stores() const;
   /// Makes `request` ask for the regions that have changed on `store` since the last Renew.
   void AskForChanged(StoreId store, feedpb::ChangesRequest& request) const;
-  /// Whether Renew would give back a range for that answer.
+  /// Returns whether this response of `store` would make Renew remove a range.
   bool IsAffected(StoreId store, const feedpb::ChangesResponse& response) const;
 
  private:
+  /// A quiet range, with the stores that hold its replicas.
   struct Range {
     KeySpan keys;
     std::vector<StoreId> stores;
   };
   using Ranges = std::multimap<RegionId, Range>;
+  /// What is known about one store that reports its changed regions.
   struct Source {
-    uint64_t boot = 0;  ///< With `notes`, its mark from the last Renew. Zero: there is none.
+    uint64_t boot = 0;  ///< With `notes`, the store's ChangedRegions::Mark from the last Renew. Zero if there is none.
     uint64_t notes = 0;
-    size_t ranges = 0;                       ///< Those that have a replica there.
-    bool is_wanted = false;                  ///< By Add, since the last Renew.
-    Instant skipped_until = Instant::Min();  ///< It has given no mark.
+    size_t ranges = 0;                       ///< The number of quiet ranges with a replica on the store.
+    bool is_wanted = false;                  ///< True if Add has named the store since the last Renew.
+    Instant skipped_until = Instant::Min();  ///< Renew skips the store until then, because it returned no mark.
   };
 
   Ranges::iterator Take(Ranges::iterator range, std::vector<KeySpan>& taken);

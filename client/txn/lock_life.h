@@ -4,8 +4,8 @@
 
 namespace orrery {
 
-/// The TTL that a commit which begins now gives its locks, on top of the transaction's age. It is `configured` in
-/// production, and may be shorter in a simulation with short timeouts. Does not suspend.
+/// Returns the TTL that a commit which begins now gives its locks, on top of the transaction's age. It is `configured`
+/// in production, and may be shorter in a simulation with short timeouts. Does not suspend.
 Duration LockLifeAtCommit(Duration configured);
 
 }  // namespace orrery
