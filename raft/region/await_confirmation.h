@@ -7,8 +7,8 @@
 
 namespace orrery {
 
-/// Leadership::Confirm for a fiber, with the same errors. Suspends, until `deadline` at most. `leadership` need only
-/// be alive at the call, and may have ended by the return.
+/// Calls Leadership::Confirm and waits for its result. Suspends, at most until `deadline`. `leadership` need only be
+/// alive at the call, and may have ended by the return.
 inline Status AwaitConfirmation(Leadership& leadership, Deadline deadline) {
   Promise<Unit> promise;
   Future<Unit> future = promise.GetFuture();

@@ -10,13 +10,13 @@
 /// Routing information for the replies of a store's services. Nothing here suspends.
 namespace orrery {
 
-/// Where `store` reaches `other`; empty if it does not know. A group's membership is no source for that: with a
-/// placement driver it has no addresses, or those from before a move.
+/// Returns the address at which `store` reaches `other`, or an empty string if it knows none. A group's membership is
+/// no source for addresses: with PD it has none, or outdated ones.
 std::string KnownAddressOf(const Store& store, StoreId other);
-/// What the store knows of the regions that hold row keys of [begin, end).
+/// Returns the store's regions that overlap the row keys [begin, end), each with its leader as far as that is known.
 std::vector<KnownRegion> KnownRegions(const Store& store, ByteView begin, ByteView end);
-/// An error as clients get it: with a hint about the leader, or with the present regions, where that helps.
-/// `row_key`: what the request was about; empty if nothing in particular.
+/// Builds the error reply for a client. kNotLeader gets a leader hint, and kEpochNotMatch gets the region that now
+/// holds `row_key`. `row_key` is the key of the request, or empty if it has none.
 RpcReply ErrorReply(Store& store, RegionId region, Status status, ByteView row_key = ByteView());
 
 }  // namespace orrery

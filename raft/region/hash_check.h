@@ -11,22 +11,24 @@
 
 namespace orrery {
 
-/// One replica's part in the consistency check: when the next is due, and its latest hashes. Owned by the peer. Pure.
+/// One replica's state for the consistency check: when the next check is due, and the latest hashes of its data. Owned
+/// by the peer. It does no I/O.
 class HashCheck {
  public:
   static constexpr size_t kHashesKept = 4;
 
-  /// One tick of the leader. True if a check is due; `interval_ticks` count from the end of the last one. 0: never.
+  /// Counts one tick of the leader, and returns whether a check is due. `interval_ticks` counts from the end of the
+  /// last check; 0 disables checks.
   bool Tick(uint64_t interval_ticks);
 
-  /// The state is being hashed.
+  /// Returns whether a hash is being computed.
   bool hashing() const { return hashing_.has_value(); }
   bool IsHashing(LogIndex index) const { return hashing_ == index; }
-  /// The state as of `index` is being hashed from now on. Requires: !hashing().
+  /// Records that hashing of the state as of `index` has begun. Requires: !hashing().
   void Begin(LogIndex index);
-  /// The hash, or why there is none. Requires: hashing().
+  /// Records the computed hash, or the error that prevented it. Requires: hashing().
   void Finish(const Result<StateHash>& state);
-  /// Null unless it is among the latest. Valid until the next Finish.
+  /// Returns the result for `index`, or null unless it is among the last kHashesKept. Valid until the next Finish.
   const Result<StateHash>* Find(LogIndex index) const;
 
  private:

@@ -15,32 +15,32 @@ namespace orrery {
 
 class Probes;
 
-/// How much of one replica's log is kept: its size, what followers need of it, and how far it may be cut. The leader
-/// keeps what the slowest follower lacks, within bounds: a follower that is down for long costs a snapshot, not the
-/// leader's disk. The bounds do not hold for what a follower needs behind a snapshot that it is being sent (LogClaims).
-/// Owned by the peer; the references outlive it. Never suspends.
+/// Tracks the size of one replica's Raft log, and decides how far it may be truncated. The leader keeps what the
+/// slowest follower lacks, within limits, so that a follower that is down for long needs a snapshot instead of filling
+/// the leader's disk. The limits do not apply to entries that a follower needs after a snapshot in transit (LogClaims).
+/// Owned by the peer; the referenced objects must outlive it. Never suspends.
 class LogRetention {
  public:
-  /// `budget`: the log bytes of the whole store.
+  /// `budget` is shared by the logs of all replicas on the store, and counts bytes.
   LogRetention(const RegionOptions& options, Budget& budget, Probes& probes)
       : options_(options), probes_(probes), share_(budget) {}
 
-  /// The log begins anew behind `base`; the entries up to `last` have about `bytes`.
+  /// Restarts the accounting for a log whose entries follow `base`, end at `last`, and total about `bytes`.
   void Reset(LogIndex base, LogIndex last, uint64_t bytes);
   void OnAppended(LogIndex first, LogIndex last, uint64_t bytes);
   void OnCompacted(LogIndex index);
   uint64_t bytes() const { return share_.used(); }
 
-  /// A command was applied that lets every replica cut up to `index`. Requires: `index` is applied.
+  /// Records an applied command that lets every replica truncate its log up to `index`. Requires: `index` is applied.
   void AllowCut(LogIndex index) { allowed_cut_ = std::max(allowed_cut_, index); }
   LogIndex allowed_cut() const { return allowed_cut_; }
 
   // --- Leader only ------------------------------------------------------------------------------------------------
 
-  /// One tick. Returns the cut to propose, if one is due and worth an entry. `first`: the first index of the log.
-  /// `is_aged` answers as Engine::HoldsAgedEntries; then nothing is kept that all members have.
+  /// Counts one tick. Returns the index up to which to propose truncation, or nullopt if none is due or worth an entry.
+  /// `first` is the log's first index. If `is_aged` (Engine::HoldsAgedEntries), no entry that all members have is kept.
   std::optional<LogIndex> Tick(const raft::Raft& raft, LogIndex first, LogIndex applied, FunctionRef<bool()> is_aged);
-  /// The last position that may go if `keep_entries` stay behind `applied`.
+  /// Returns the last index that may be truncated, keeping up to `keep_entries` applied entries if the limits allow.
   LogIndex SafeToCompact(const raft::Raft& raft, LogIndex applied, uint64_t keep_entries) const;
   LogClaims& claims() { return claims_; }
 

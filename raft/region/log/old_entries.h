@@ -11,34 +11,37 @@
 
 namespace orrery {
 
-/// Stretches of a leader's log that lagging followers need and that are no longer in memory. They are read away from
-/// the loop, and kept until they are sent. Owned by the group's storage; only Read suspends.
+/// A cache of the leader's log entries that lagging followers need and that are no longer in memory. They are read off
+/// the event loop, and kept until they are sent. Owned by the group's storage; only Read suspends.
 class OldEntries {
  public:
+  /// A request for the entries [begin, end), limited to about `bytes_max` bytes.
   struct Wish {
     LogIndex begin;
     LogIndex end;
     size_t bytes_max = 0;
   };
 
-  /// Empty after an error, or if the first entry is gone. Suspends.
+  /// Reads the requested entries from the engine. Returns none after an error, or if the first is truncated. Suspends.
   static std::vector<raft::Entry> Read(Engine& engine, RegionId region, const Wish& wish);
 
-  /// Whether a read for the first entry of `wish` has ended. If none has begun, TakeWish will ask for it.
+  /// Returns whether a read that covers wish.begin has finished. If none was requested yet, it queues one for TakeWish.
   bool Want(const Wish& wish);
-  /// Answer each with OnRead.
+  /// Returns the next read to perform, or nullopt if none is queued. The caller must pass its result to OnRead.
   std::optional<Wish> TakeWish();
   void OnRead(LogIndex begin, std::vector<raft::Entry> entries);
 
-  /// As LogReader::Entries. False if the first was not read, or is no longer that of `log`: then nothing is appended.
+  /// Appends the requested entries from the cache to `out`, like LogReader::Entries. Returns false, appending nothing,
+  /// if the first entry was not read or no longer matches `log`.
   bool Take(const GroupLog& log, const Wish& wish, std::vector<raft::Entry>& out);
-  /// Forgets what nobody has taken since the last call.
+  /// Evicts the entries that were not used since the previous call.
   void Tick();
-  /// Forgets all that was read.
+  /// Evicts all cached entries. Unfinished reads remain.
   void Rest();
 
  private:
   enum class State : uint8_t { kWished, kReading, kRead, kUnused };
+  /// One requested run of consecutive entries, which holds them once they are read.
   struct Stretch {
     Wish wish;
     State state = State::kWished;

@@ -11,21 +11,22 @@
 
 namespace orrery {
 
-/// Puts about a slice of work into `out`, and returns whether rows are left.
+/// Appends about one time slice's worth of rows to `out`, and returns whether more remain.
 using NextRows = std::function<bool(WriteBatch& out)>;
 
-/// The rows of an apply batch that would hold up the loop. They enter the engine in portions, before the rest of the
-/// batch with its applied index; meanwhile readers get the state before the first. A crash leaves some of them, but
-/// their entries are committed, so they are written again before the replica serves a read. Never suspends.
+/// Writes the rows of an apply batch in several steps, because one write would stall the event loop. The rest of the
+/// batch and its applied index follow the last step; until then readers see the state before the first. A crash may
+/// leave some of the rows, but their entries are committed, so they are written again before the replica serves a read.
+/// Never suspends.
 class RowPortions {
  public:
-  /// `next` and `origins` refer to `payloads`. Takes a snapshot of `engine`, which outlives this.
+  /// `next` and `origins` may point into `payloads`. Takes a snapshot of `engine`, which must outlive this object.
   RowPortions(Engine& engine, NextRows next, std::vector<Payload> payloads, std::vector<WriteBatch::Origin> origins);
 
   bool done() const { return !has_more_ && portion_.empty(); }
-  /// Writes one portion and counts its work. The errors of Committer::TryApply. Requires: !done().
+  /// Writes the next step's rows and counts the work. It has the errors of Committer::TryApply. Requires: !done().
   Status WriteNext(Committer& committer);
-  /// May outlive this.
+  /// Returns a snapshot of the engine from before the first step. It may outlive this object.
   std::unique_ptr<EngineSnapshot> StateBefore() const;
 
  private:
@@ -33,11 +34,11 @@ class RowPortions {
   std::vector<Payload> payloads_;
   std::vector<WriteBatch::Origin> origins_;
   std::shared_ptr<EngineSnapshot> before_;
-  WriteBatch portion_;  ///< Not empty while the engine refuses it.
+  WriteBatch portion_;  ///< The rows of the current step. They remain here for a retry if the engine refuses them.
   bool has_more_ = true;
 };
 
-/// The units of work (long_work.h) for writing so many rows of so many bytes.
+/// Returns the units of work (long_work.h) for writing `rows` rows with a total size of `bytes`.
 size_t WorkOfRows(size_t rows, size_t bytes);
 
 }  // namespace orrery

@@ -8,23 +8,23 @@
 
 namespace orrery {
 
-/// Sizes the messages of one snapshot so that its window fills the link, but keeps other traffic waiting for only about
-/// kQueueTarget. Queueing shows as the round trip above the shortest one seen. Pure.
+/// Sizes the messages of one snapshot so that its send window fills the link, but delays other traffic by only about
+/// kQueueTarget. It estimates the queueing delay as the round trip time minus the shortest one seen.
 class SnapshotPace {
  public:
   static constexpr Duration kQueueTarget = milliseconds(50);
   static constexpr size_t kPartBytesMin = size_t{4} << 10;
 
-  /// The most chunk bytes for the next message; positive.
+  /// Returns the maximum number of chunk bytes for the next message, which is never zero.
   size_t part_bytes() const { return part_bytes_; }
-  /// Of the last message that was taken; zero before the first.
+  /// Returns the round trip time of the last acknowledged message; zero before the first.
   Duration round_trip() const { return round_trip_; }
 
-  /// A message with so many chunk bytes was acknowledged `took` after it was sent.
+  /// Adapts the message size after a message with `bytes` chunk bytes was acknowledged `took` after it was sent.
   void OnTaken(size_t bytes, Duration took) {
     round_trip_ = std::max<Duration>(took, microseconds(1));
     shortest_ = std::min(shortest_, round_trip_);
-    // From the message that was measured, so that the others of its window do not multiply the change.
+    // Scale from the measured message's size, so that the other messages of its window do not compound the change.
     const auto allowed_us = static_cast<uint64_t>((shortest_ + kQueueTarget) / microseconds(1));
     const uint64_t fitting = bytes * allowed_us / static_cast<uint64_t>(round_trip_ / microseconds(1));
     if (round_trip_ <= shortest_ + kQueueTarget) {

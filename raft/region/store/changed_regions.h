@@ -9,23 +9,24 @@
 
 namespace orrery {
 
-/// The regions in which something has lately changed on one store, so that nobody has to look at all of them. A replica
-/// is noted when it begins or ends, when its term, range or members change, when it installs a snapshot, and when it
-/// stops leading. Higher layers may add notes. Nothing suspends.
+/// A bounded log of the regions that recently changed on one store, so that nobody has to poll all of them. A region is
+/// recorded when its replica is created or destroyed, changes its term, range or members, installs a snapshot, or stops
+/// leading. Higher layers may record other changes. Nothing suspends.
 class ChangedRegions {
  public:
-  /// A place among the notes.
+  /// A position in the log of changed regions.
   struct Mark {
     uint64_t boot = 0;
-    uint64_t notes = 0;  ///< So many came before it.
+    uint64_t notes = 0;  ///< The number of changes that were recorded before this position.
   };
 
-  /// `boot` is not 0, and differs between the starts of a store.
+  /// `boot` identifies this start of the store. It must not be 0, and must differ between starts.
   explicit ChangedRegions(uint64_t boot) : boot_(boot) {}
 
   void Note(RegionId region);
   Mark mark() const { return {.boot = boot_, .notes = forgotten_ + notes_.size()}; }
-  /// The regions noted after `since`, some perhaps repeatedly. Nothing if the mark is too old, or not of this start.
+  /// Returns the regions recorded after `since`, possibly with duplicates. Returns nullopt if the mark is too old, or
+  /// from another start of the store.
   std::optional<std::vector<RegionId>> Since(Mark since) const;
 
  private:

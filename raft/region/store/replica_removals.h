@@ -14,13 +14,13 @@ namespace orrery {
 
 struct StoreParts;
 
-/// What is left of a replica that this store has given up.
+/// The durable record of a replica that this store has removed.
 struct Tombstone {
-  /// As `peer`: the region was merged away, and its rows belong to another one.
+  /// The value of `peer` if the region was merged away, so that its rows belong to another region.
   static constexpr PeerId kMerged{UINT64_MAX};
 
-  PeerId peer;  ///< The largest one that there was.
-  /// Its rows are still being cleared: those of this range.
+  PeerId peer;  ///< The highest peer id that the region has had on this store, or kMerged.
+  /// True while the rows in [begin, end) are still being deleted.
   bool clearing = false;
   Bytes begin;
   Bytes end;
@@ -34,7 +34,7 @@ Result<Tombstone> DecodeTombstone(ByteView bytes);
 /// that has finished, so that no other replica begins there. Only Load suspends.
 class ReplicaRemovals {
  public:
-  /// The references outlive it. `wake` wakes the store's loop.
+  /// The referenced objects must outlive it. `wake` wakes the store's event loop.
   ReplicaRemovals(const StoreParts& parts, RangeIndex& ranges, HelperQueue& helpers, std::function<void()> wake)
       : parts_(parts), ranges_(ranges), helpers_(helpers), wake_(std::move(wake)) {}
 
@@ -45,14 +45,14 @@ class ReplicaRemovals {
   /// Whether a replica of the region is gone, but its records or rows are still being deleted.
   bool IsLeaving(RegionId region) const { return leaving_.contains(region); }
 
-  /// Notes a replica for the loop to destroy. The caller wakes the loop.
+  /// Queues a replica for the event loop to destroy. The caller must wake the loop.
   void Want(RegionId region) { wanted_.insert(region); }
   bool has_wanted() const { return !wanted_.empty(); }
   std::set<RegionId> TakeWanted() { return std::exchange(wanted_, {}); }
 
   /// Writes the tombstone, and deletes the log and the rows. Requires: the region's Peer has been destroyed.
   void Remove(RegionId region, const Tombstone& tombstone);
-  /// Notes the tombstone that the target of a merge has written for `source`.
+  /// Records in memory the tombstone that the target of a merge has written for `source`.
   void NoteMerged(RegionId source) { tombstones_[source] = Tombstone{.peer = Tombstone::kMerged}; }
   /// Deletes the rows of the tombstone's range. Requires: the tombstone is durable, or will be before a helper begins.
   void ClearRows(RegionId region, const Tombstone& tombstone);

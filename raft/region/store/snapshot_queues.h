@@ -16,23 +16,25 @@ struct StoreParts;
 /// and Raft's requests to send one, which this class also carries out. Only BeginSends may suspend.
 class SnapshotQueues {
  public:
+  /// A snapshot that has arrived completely and waits for its replica to accept it.
   struct Staged {
     RegionId region;
     StoreLife from;
     raft::Message install;
   };
 
-  /// `store` outlives it, and its parts are set.
+  /// `store` must outlive it, and Store::parts() must be valid already.
   explicit SnapshotQueues(Store& store);
 
-  /// Whether the loop should take another turn. A postponed request is no reason for one.
+  /// Returns whether the event loop should run another iteration. Postponed send requests do not count.
   bool HasWork() const { return !messages_.empty() || !staged_.empty() || !wanted_.empty(); }
   Inbox& messages() { return messages_; }
   void AddStaged(Staged snapshot) { staged_.push_back(std::move(snapshot)); }
   std::vector<Staged> TakeStaged() { return std::exchange(staged_, {}); }
 
   void WantSent(Peer& peer, const raft::Message& request);
-  /// Call it at the end of a turn, when the engine holds exactly what the replicas have applied.
+  /// Starts sending the requested snapshots. Call it at the end of an event-loop iteration, when the engine holds
+  /// exactly what the replicas have applied.
   void BeginSends();
   void OnAnswer(const SnapshotMessage& message) { sender_.OnAnswer(message); }
 
