@@ -78,7 +78,7 @@ class Rehearsal {
     bool must_leave = false;  ///< It is gone or down, or its store drains or has run out of space.
   };
 
-  /// Null if that life of the store is over.
+  /// Returns null if the store is unknown, was removed, or now has another incarnation.
   const StoreView* Find(StoreLife life) const {
     const auto store = view_.stores().find(life.store);
     if (store == view_.stores().end() || store->second.record.life != life) return nullptr;

@@ -15,31 +15,33 @@ struct Runtime;
 
 /// A wall-clock time that a majority of the voters' clocks have reached, so that no minority can move it ahead.
 struct ClockReading {
-  Instant at;  ///< When it was so, by this process's monotonic clock.
+  Instant at;  ///< The time of the reading, by this process's monotonic clock.
   uint64_t wall_ms = 0;
-  /// A majority is within kClockToleranceMs of it. If not, it may be a clock that is behind.
+  /// True if a majority of the clocks is within kClockToleranceMs of `wall_ms`. Otherwise the reading may be too early.
   bool agreed = false;
 
-  /// What those clocks show at `now`, if they run like the monotonic one.
+  /// Extrapolates the reading to `now` by the monotonic clock, in milliseconds since 1970.
   uint64_t WallMsAt(Instant now) const { return wall_ms + static_cast<uint64_t>((now - at) / milliseconds(1)); }
 };
 
 inline constexpr uint64_t kClockToleranceMs = 2000;
 
-/// The stores of the members that are no learners. Pure.
+/// Returns the stores of the region's members, without the learners.
 std::set<StoreId> VotingStores(const Region& region);
 
-/// `walls_ms`: what some of `voters` many clocks show at the instant `at`. Nothing if they are no majority. Pure.
+/// Returns the latest time that a majority of `voters` clocks have reached, or nullopt if too few have answered.
+/// `walls_ms` holds what the clocks that answered show at the instant `at`.
 std::optional<ClockReading> MajorityReading(Instant at, std::vector<uint64_t> walls_ms, size_t voters);
 
-/// Compares the wall clocks of stores, and logs which of them are wrong.
+/// Polls the wall clocks of PD's voters to find a time that a majority has reached, and logs which clocks are wrong.
 class MajorityClock {
  public:
-  /// The references outlive it.
+  /// The referenced objects must outlive it.
   MajorityClock(Runtime& runtime, RpcClient& rpc, StoreId self) : runtime_(runtime), rpc_(rpc), self_(self) {}
 
-  /// Suspends for at most a second. Unless `waits_for_all`, only until a majority agrees. A voter of release 00001bd,
-  /// which cannot be asked, counts as showing this process's time.
+  /// Polls the voters' clocks, and returns nullopt if no majority answers. Suspends for at most a second, and unless
+  /// `waits_for_all` only until a majority agrees. A voter of release 0.1.0 cannot be polled, and counts as showing
+  /// this process's time.
   std::optional<ClockReading> Read(const std::set<StoreId>& voters, bool waits_for_all);
   /// The voters whose clocks were outside the tolerance when they last answered.
   const std::set<StoreId>& wrong() const { return wrong_; }

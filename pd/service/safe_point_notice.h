@@ -8,25 +8,28 @@
 
 namespace orrery {
 
-/// client-go polls the safe point every 10 s, and gives its typed error only for one that it has seen.
+/// How long stores wait before they enforce a published GC safe point. client-go polls the safe point every 10 s, and
+/// returns its typed error only for a safe point that it has seen.
 inline constexpr Duration kSafePointNotice = seconds(15);
 
-/// Delays each published safe point by kSafePointNotice before stores enforce it. A value; never suspends.
+/// Delays each published GC safe point by kSafePointNotice before stores enforce it. Nothing suspends.
 class SafePointNotice {
  public:
-  /// Clients can read `published` at `now`. Requires: neither decreases between calls.
+  /// Records that clients can read the safe point `published` at `now`, and enforces those whose delay has passed.
+  /// Requires: neither argument decreases between calls.
   void Publish(Timestamp published, Instant now) {
     if (published > (pending_.empty() ? enforced_ : pending_.back().safe_point)) {
       pending_.push_back({.safe_point = published, .due = now + kSafePointNotice});
     }
     for (; !pending_.empty() && pending_.front().due <= now; pending_.pop_front()) Enforce(pending_.front().safe_point);
   }
-  /// `safe_point` needs no further notice.
+  /// Raises the enforced safe point to `safe_point` without a delay.
   void Enforce(Timestamp safe_point) { enforced_ = std::max(enforced_, safe_point); }
 
   Timestamp enforced() const { return enforced_; }
 
  private:
+  /// A published safe point, and the time from which it is enforced.
   struct Pending {
     Timestamp safe_point;
     Instant due;
