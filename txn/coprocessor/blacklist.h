@@ -5,7 +5,7 @@
 
 namespace orrery::cop {
 
-/// The functions that TiDB pushes down and stores refuse, by their names in mysql.expr_pushdown_blacklist.
+/// Returns the functions that TiDB pushes down but stores refuse, by their names in mysql.expr_pushdown_blacklist.
 std::vector<std::string> FunctionsToBlacklist();
 
 }  // namespace orrery::cop

@@ -34,19 +34,21 @@ struct PackedTime {
 /// The time zone of a client's session; UTC by default. Named zones come from a table compiled into the program.
 class TimeZone {
  public:
+  /// A change of a named zone's offset, such as the start of daylight saving time.
   struct Transition {
-    int32_t since;   ///< Unix time in seconds.
+    int32_t since;   ///< When the offset takes effect, as Unix time in seconds.
     int32_t offset;  ///< Seconds east of UTC.
   };
 
   TimeZone() = default;
-  /// An IANA name or, if that is empty, seconds east of UTC. An unknown zone fails only when it is used.
+  /// Creates the zone with the IANA name `name` or, if that is empty, with a fixed `offset` in seconds east of UTC. An
+  /// unknown zone fails only when it is used.
   TimeZone(ByteView name, int64_t offset);
 
-  /// Whether it is a valid constant offset.
+  /// Returns whether the zone is valid and has a constant offset.
   bool fixed() const { return error_.ok() && transitions_.empty(); }
-  /// Zero and other values that are no calendar date stay as they are. kInvalidArgument: the zone is unknown, or it is
-  /// a named one and `utc` lies outside the range of TIMESTAMP.
+  /// Converts a UTC time to this zone. Zero and other values that are no calendar date stay as they are. Fails with
+  /// kInvalidArgument if the zone is unknown, or if it is a named zone and `utc` is outside the range of TIMESTAMP.
   Result<PackedTime> ToLocal(PackedTime utc) const;
 
  private:
@@ -55,8 +57,8 @@ class TimeZone {
   std::span<const Transition> transitions_;
 };
 
-/// A temporal value as SQL reads it in a numeric context: YYYYMMDD, YYYYMMDDhhmmss.ffffff or hhmmss.ffffff. Errors as
-/// of TimeZone::ToLocal. Requires: value.temporal().
+/// Converts a temporal value to the number that SQL reads it as: YYYYMMDD, YYYYMMDDhhmmss.ffffff or hhmmss.ffffff. It
+/// has the errors of TimeZone::ToLocal. Requires: value.temporal().
 Result<Decimal> NumberOfTime(const Value& value, const TimeZone& zone);
 
 }  // namespace orrery::cop

@@ -10,13 +10,14 @@ class AnalyzeReq;
 class DAGRequest;
 }  // namespace tipb
 
-/// Refuses what would change an answer and is not implemented. Nothing here suspends.
+/// Checks that refuse requests whose answer would depend on a feature that is not implemented. Nothing here suspends.
 namespace orrery::cop {
 
-/// kInvalidArgument: "`what` is not supported".
+/// Returns kInvalidArgument with the message "`what` is not supported".
 Status Unsupported(const std::string& what);
 
-/// kInvalidArgument naming the first such field or column. Expressions are checked where they are built and evaluated.
+/// Fails with kInvalidArgument, naming the request's first unsupported field or column. Expressions are checked later,
+/// when they are built and evaluated.
 Status CheckSupported(const tipb::DAGRequest& request);
 Status CheckSupported(const tipb::AnalyzeReq& request);
 
@@ -27,9 +28,9 @@ enum class Collation : uint8_t {
   kUnsupported,
 };
 
-/// `id` as tipb has it: TiDB negates MySQL's id when it applies collations, and otherwise compares bytes.
+/// Returns the collation for a tipb id. TiDB negates MySQL's id when it applies collations; other ids compare bytes.
 Collation CollationOf(int32_t id);
-/// For error messages.
+/// Returns a collation's name for error messages.
 std::string CollationName(int32_t id);
 
 }  // namespace orrery::cop
