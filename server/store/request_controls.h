@@ -13,7 +13,7 @@ namespace orrery {
 
 class RequestObserver;
 
-/// How far a read has come in a region.
+/// The amount that one read has scanned in a region, which decides whether the region is split for it.
 struct ReadProgress {
   RegionId region;
   uint64_t version = 0;  ///< The version in the region's epoch.
@@ -29,7 +29,7 @@ struct RequestControls {
   SpaceWatch& space;
   Admission& admission;
   SlowLog& slow_log;
-  RequestObserver* observer = nullptr;  ///< Observes the requests; may be null.
+  RequestObserver* observer = nullptr;  ///< Is notified of the requests; may be null.
   /// Is called at the end of every read of several rows, like StoreAgent::SplitForRead. The default does nothing.
   std::function<Status(const ReadProgress&, StatusCode, Deadline)> split_for_read = [](auto&&...) {
     return Status::Ok();

@@ -20,10 +20,10 @@ class Leaders;
 class Turn;
 }  // namespace txn
 
-/// A store's part in backup, restore and import (api/proto/backuppb.proto). Each request has a fiber. Owned by the
-/// node; what it is given outlives it.
+/// Serves a store's backup, restore and import requests (api/proto/backuppb.proto), one fiber each. Owned by the node.
 class BackupService {
  public:
+  /// The service's dependencies, which must outlive it.
   struct Parts {
     Runtime& runtime;
     Store& store;
@@ -40,7 +40,7 @@ class BackupService {
   void RegisterAt(RpcServer& server);
 
  private:
-  /// Fills in the response, or says why it could not. Suspends.
+  /// A request handler, which fills in the response or returns an error. It may suspend.
   template <class Request, class Response>
   using Handler = Status (BackupService::*)(const Request&, Deadline, Response&);
   template <class Request, class Response, Handler<Request, Response> kHandler>
@@ -48,16 +48,16 @@ class BackupService {
   template <class Response>
   void Refuse(const kvrpcpb::Context& context, const Status& status, Response& response);
 
-  // backup_reads.cc
+  // The handlers in backup_reads.cc.
   Status Export(const backuppb::ExportRequest& request, Deadline deadline, backuppb::ExportResponse& response);
   Status ExportRaw(const backuppb::ExportRequest& request, Deadline deadline, backuppb::ExportResponse& response);
   Status Pin(const backuppb::PinRequest& request, Deadline deadline, backuppb::PinResponse& response);
   Status ConfirmPin(const backuppb::PinRequest& request, Deadline deadline);
   Status HoldPins(const backuppb::HoldPinsRequest& request, Deadline deadline, backuppb::HoldPinsResponse& response);
-  /// A state that includes all that was acknowledged before the call. Suspends.
+  /// Returns a snapshot of the region that includes every write acknowledged before the call. Suspends.
   Result<RawPin> ReadPresent(const kvrpcpb::Context& context, Deadline deadline);
 
-  // backup_writes.cc
+  // The handlers in backup_writes.cc.
   Status ChangeFence(const backuppb::FenceRequest& request, Deadline deadline, backuppb::FenceResponse& response);
   Status Ingest(const backuppb::IngestRequest& request, Deadline deadline, backuppb::IngestResponse& response);
   Status FindOccupied(const backuppb::FencedStepRequest& request, Deadline deadline,
@@ -66,14 +66,14 @@ class BackupService {
                        backuppb::FencedStepResponse& response);
   Result<txn::Turn> BeginTurn(const kvrpcpb::Context& context, Deadline deadline);
 
-  /// The part of [begin, end) that lies in `region`. kInvalidArgument unless the keys are all raw or all transactional;
-  /// kEpochNotMatch unless the region holds `begin`.
+  /// Returns the part of [begin, end) that lies in `region`. Fails with kInvalidArgument unless the range is non-empty
+  /// and entirely raw or entirely transactional, and with kEpochNotMatch unless the region holds `begin`.
   static Result<KeySpan> Clip(const Region& region, const Bytes& begin, const Bytes& end);
   static bool IsRaw(ByteView row_key);
 
   Parts parts_;
   RawPins pins_;
-  uint64_t served_ = 0;  ///< Names fibers.
+  uint64_t served_ = 0;  ///< The number of requests so far, which numbers their fibers.
   TaskGroup requests_;
   TaskGroup region_requests_;
 };

@@ -4,7 +4,7 @@
 
 namespace orrery {
 
-/// Says in the response's own error field that the request cannot be served as it is. `why` must be UTF-8.
+/// Reports an invalid request in whichever error field the response type has. `why` must be UTF-8.
 template <class Response>
 void TellBadRequest(const std::string& why, Response& response) {
   if constexpr (requires { response.add_errors()->set_abort(why); }) {

@@ -5,8 +5,8 @@
 
 namespace orrery {
 
-/// What is stored about transactions, for those who clean up or look for mistakes. Owned by TxnService; what it is
-/// given outlives it. The handlers of a TxnCall suspend.
+/// Serves the requests that list locks, versions and lock waits, for cleanup and debugging. Owned by TxnService; the
+/// constructor's arguments must outlive it. The handlers that take a TxnCall may suspend.
 class TxnInspection {
  public:
   TxnInspection(TxnReads& reads, txn::Leaders& leaders, txn::GivenTimestamps& given, const KnownTime& time)

@@ -7,11 +7,11 @@
 
 namespace orrery {
 
-/// Removes whole ranges with all their versions. Owned by TxnService; what it is given outlives it. All functions
-/// suspend.
+/// Serves the requests that delete a range of transactional keys with all their versions. Owned by TxnService; the
+/// constructor's arguments must outlive it. All functions suspend.
 class RangeDeletion {
  public:
-  /// The arguments are those of TxnService::Parts.
+  /// TxnService::Parts describes the arguments.
   RangeDeletion(Runtime& runtime, Store& store, txn::Leaders& leaders, std::function<bool()> serves_feeds)
       : runtime_(runtime), store_(store), leaders_(leaders), serves_feeds_(std::move(serves_feeds)) {}
 

@@ -11,15 +11,15 @@ namespace orrery {
 
 class RpcClient;
 
-/// The transactional reads of a store, and the states of regions from which they are answered. Owned by TxnService;
-/// what it is given outlives it. All functions suspend, unless they say otherwise.
+/// Serves a store's transactional reads, and takes the region snapshots from which they are answered. Owned by
+/// TxnService; the constructor's arguments must outlive it. All functions suspend, unless they say otherwise.
 class TxnReads {
  public:
-  /// The arguments are those of TxnService::Parts.
+  /// TxnService::Parts describes the arguments.
   TxnReads(Runtime& runtime, Store& store, txn::Leaders& leaders, txn::GivenTimestamps& given, Traffic& traffic,
            RpcClient* rpc, size_t read_bytes_max);
 
-  /// Answers the usual get without a fiber. False: it has answered nothing. Never suspends.
+  /// The fast path of Get, which never suspends. Returns false, leaving `response` untouched, if Get must be called.
   bool TryGet(const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse& response);
   Status Get(TxnCall& call, const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse& response);
   Status BatchGet(TxnCall& call, const kvrpcpb::BatchGetRequest& request, kvrpcpb::BatchGetResponse& response);
@@ -27,22 +27,24 @@ class TxnReads {
   Status Compute(TxnCall& call, const coprocessor::Request& request, coprocessor::Response& response);
   Status IndexToRead(TxnCall& call, const kvrpcpb::ReadIndexRequest& request, kvrpcpb::ReadIndexResponse& response);
 
-  /// A state that holds all commits to these rows up to `at`.
+  /// Returns a snapshot that holds all commits to the given rows up to `at`. Fails if a fence closes any of them.
   Result<RegionSnapshot> Read(const TxnCall& call, Timestamp at, const std::vector<Bytes>& row_keys);
   Result<RegionSnapshot> Read(const TxnCall& call, Timestamp at, const KeySpan& range);
-  /// As Read, whatever fences the state has.
+  /// Returns a snapshot that holds all commits to `ranges` up to `at`, without checking fences.
   Result<RegionSnapshot> AwaitState(const TxnCall& call, Timestamp at, const std::vector<KeySpan>& ranges);
   Status AwaitCommits(const TxnCall& call, Timestamp at, const std::vector<KeySpan>& ranges);
-  /// kInvalidArgument: what was there at `at` may be gone. kNewest, and zero: whatever is there.
+  /// Returns a linearizable snapshot of the region. Fails with kInvalidArgument if `at` is below the GC safe point;
+  /// txn::kNewest and zero always pass that check.
   Result<RegionSnapshot> TakeSnapshot(const TxnCall& call, Timestamp at);
 
   ReadBudget& budget() { return read_budget_; }
 
  private:
   class RegionPairs;
+  /// A region's snapshot, with the safe point that limits how old a read of it may be.
   struct PresentState {
     RegionSnapshot snapshot;
-    Timestamp safe;  ///< Of the region, as of the snapshot or later.
+    Timestamp safe;  ///< The region's GC safe point, as of the snapshot or later.
   };
 
   Result<txn::ReadView> ViewOf(const TxnCall& call, uint64_t version);
@@ -63,7 +65,7 @@ class TxnReads {
   Traffic& traffic_;
   RpcClient* rpc_;
   ReadBudget read_budget_;
-  uint64_t analyses_ = 0;  ///< Each draws other samples.
+  uint64_t analyses_ = 0;  ///< The number of ANALYZE requests so far, so that each draws different samples.
 };
 
 }  // namespace orrery

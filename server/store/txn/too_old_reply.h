@@ -7,11 +7,11 @@
 #include "api/proto/kvrpcpb.pb.h"
 #include "api/service.h"
 
-/// How TiKV clients learn that the GC safe point has overtaken their transaction. They retry write conflicts and region
-/// errors and drop the message of both, so the refusal has to be an abort. Nothing here suspends.
+/// Reports to TiKV clients that the GC safe point has passed their transaction's start. They retry write conflicts and
+/// region errors and drop the message of both, so the refusal has to be an abort. Nothing here suspends.
 namespace orrery {
 
-/// Makes `error` the abort of the transaction that started at `start`. `txn_not_found` is its typed part.
+/// Replaces `error` by a "too old" abort of the transaction that started at `start`, with `txn_not_found` set too.
 inline void SetTooOldAbort(uint64_t start, kvrpcpb::KeyError& error) {
   error.Clear();
   error.set_abort("transaction " + std::to_string(start) +
@@ -19,7 +19,7 @@ inline void SetTooOldAbort(uint64_t start, kvrpcpb::KeyError& error) {
   error.mutable_txn_not_found()->set_start_ts(start);
 }
 
-/// The store reports "too old" as a rollback without a rollback record.
+/// Turns into aborts the conflicts that mean "too old", which the store reports as a rollback with no rollback record.
 inline void AbortTooOldConflicts(google::protobuf::RepeatedPtrField<kvrpcpb::KeyError>& errors) {
   for (kvrpcpb::KeyError& error : errors) {
     const kvrpcpb::WriteConflict& conflict = error.conflict();
@@ -29,7 +29,7 @@ inline void AbortTooOldConflicts(google::protobuf::RepeatedPtrField<kvrpcpb::Key
   }
 }
 
-/// Wraps the reply to a request that takes locks; returns any other reply unchanged.
+/// Wraps the reply to a request that takes locks, so that "too old" becomes an abort. Other replies stay unchanged.
 template <class Request, class Response>
 Reply<Response> ExplainTooOld(const Request&, Reply<Response> reply) {
   return reply;

@@ -10,9 +10,8 @@
 ///   5. the type of the response;
 ///   6. for a BATCHED method, its field in the requests and responses of tikvpb.Tikv/BatchCommands.
 ///
-/// A new method needs a row here, its handler, a number and a name in api/methods.h, and an access rule in
-/// server/store/access/method_rules.cc. A name without a rule does not compile, and a number without a name fails an
-/// assertion when a store starts.
+/// A new method needs a row here, its handler, a number and a row in api/methods.h, and a check of its keys in
+/// server/store/access/method_rules.cc. A number without a row in api/methods.h fails an assertion when a store starts.
 #define ORRERY_TXN_METHODS(BATCHED, UNBATCHED)                                                                         \
   BATCHED(KvGet, kKvGet, TxnService::GetSoon, kvrpcpb::GetRequest, kvrpcpb::GetResponse, get)                          \
   BATCHED(KvBatchGet, kKvBatchGet, TxnReads::BatchGet, kvrpcpb::BatchGetRequest, kvrpcpb::BatchGetResponse, batch_get) \

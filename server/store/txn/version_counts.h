@@ -11,49 +11,51 @@
 
 namespace orrery {
 
-/// How many versions were written to one range of keys since this store last searched it, and how far the present
-/// search has come. Each version that has fallen behind the removal point pays for reading ten rows that stay, so a
-/// search reaches the end once a tenth of the rows have been written. A value; nothing suspends.
+/// Paces the search for garbage in one key range. It counts the versions written since this store last searched the
+/// range, and tracks the current search. Each version that becomes removable earns credit for reading ten live rows, so
+/// a search reaches the end once a tenth of the rows have been written. Nothing suspends.
 class RangeVersions {
  public:
-  /// `count` versions up to `at` were written. Those within an eighth of the `retention` fall due together.
+  /// Records `count` new versions with timestamps up to `at`. Those within an eighth of `retention` fall due together.
   void Count(Timestamp at, uint64_t count, Duration retention);
-  /// Nobody knows what the range holds. The next search reads all of it, and counts anew.
+  /// Marks the range's contents as unknown. The next search reads all of it, and counts its versions again.
   void Forget() { is_unknown_ = true; }
-  /// Takes on all that `other` has yet to do, whose range overlaps this one. Its search begins anew.
+  /// Adds the counts and the unfinished work of `other`, whose range overlaps this one. Its search starts over.
   void Inherit(const RangeVersions& other, Duration retention);
 
-  /// Versions up to `removable` may go. Begins a search if there are some, and none is under way. Requires: the next
-  /// state that is read shows all that was counted.
+  /// Records that versions up to `removable` may be removed. Begins a search if there are any, and none is under way.
+  /// Requires: the next snapshot that is read contains every version that was counted.
   void OnRemovable(Timestamp removable, Instant now);
-  /// How many rows that stay the search may read now. It needs no payment once it has waited for one `retention` for
-  /// each 4,096 rows of the range, or for a day.
+  /// Returns how many live rows the search may read now; 0 if there is no search. A search needs no credit once it has
+  /// waited for one `retention` per 4,096 rows of the range, or for a day.
   uint64_t Allowance(Instant now, Duration retention) const;
   bool is_searching() const { return search_.has_value(); }
-  /// Where the search goes on; empty: at the beginning. Requires: there is one.
+  /// Returns the key at which the search continues; empty means the range's beginning. Requires: is_searching().
   const Bytes& position() const { return search_->position; }
-  /// Whether its reader has to count the versions above the removal point. Requires: there is a search.
+  /// Returns whether the search must also count the versions that are not removable yet. Requires: is_searching().
   bool recounts() const { return search_->recounts; }
-  /// The search has read `kept_rows`, and no garbage is left before `position`. An empty one is the end.
+  /// Records that the search read `kept_rows` live rows and left no garbage before `position`. An empty one ends it.
   void OnSearched(Bytes position, uint64_t kept_rows);
 
-  /// Versions that are not yet due.
+  /// Returns the number of counted versions that are not removable yet.
   uint64_t young() const;
-  /// Whether only young versions can make garbage.
+  /// Returns whether no search is due or under way, so that only the versions in young() can become garbage.
   bool is_swept() const { return !search_ && !due_since_ && !is_unknown_; }
   bool is_clean() const { return is_swept() && young_.empty(); }
 
-  /// The removal point at which a follower has met garbage, which only its leader can remove.
+  /// The removal timestamp at which this follower found garbage, which only the leader can remove; zero if none.
   Timestamp stuck_at;
 
  private:
+  /// The number of versions that were written in one time slot, and their newest timestamp.
   struct Bucket {
     uint64_t slot = 0;
     Timestamp newest = {};
     uint64_t count = 0;
   };
+  /// The progress of one search for garbage through the range.
   struct Search {
-    Instant since;  ///< When its versions fell due.
+    Instant since;  ///< When the versions that caused the search became removable.
     bool recounts = false;
     Bytes position = {};
     uint64_t rows = 0;
@@ -61,44 +63,46 @@ class RangeVersions {
 
   void FallDue(Instant since, uint64_t credit);
 
-  std::vector<Bucket> young_;  ///< By slot.
+  std::vector<Bucket> young_;  ///< The counts of the versions that are not removable yet, sorted by time slot.
   bool is_unknown_ = false;
-  std::optional<Instant> due_since_;  ///< Of versions that have fallen due since the search began.
+  /// When versions first became removable that no search covers yet; nullopt if there are none.
+  std::optional<Instant> due_since_;
   std::optional<Search> search_;
-  uint64_t credit_ = 0;  ///< In rows.
-  uint64_t rows_ = 0;    ///< That the last whole search has kept.
+  uint64_t credit_ = 0;  ///< The number of live rows that searches may still read.
+  uint64_t rows_ = 0;    ///< The number of live rows that the last complete search read.
 };
 
-/// Where on this store old versions may be: a RangeVersions for the transactional keys of each replica, and for each
-/// gap between two. A count may be too high, but is never too low. Keys are row keys. Nothing suspends.
+/// Tracks where on this store old versions may be, with a RangeVersions for the transactional keys of each replica and
+/// for each gap between replicas. A count may be too high, but is never too low. Keys are row keys. Nothing suspends.
 class VersionCounts {
  public:
   explicit VersionCounts(Duration retention);
 
-  /// The transactional keys of [begin, end); nothing if there are none. An empty `end` is "no upper end".
+  /// Returns the transactional part of [begin, end), or nullopt if there is none. An empty `end` means no upper bound.
   static std::optional<KeySpan> KeysIn(const Bytes& begin, const Bytes& end);
   Duration retention() const { return retention_; }
 
-  /// As RangeVersions::Count, for the range that holds `key`. Other keys than transactional ones are ignored.
+  /// Calls RangeVersions::Count on the range that holds `key`. Keys that are not transactional are ignored.
   void Count(ByteView key, Timestamp at, uint64_t count);
-  /// As RangeVersions::Forget, for the ranges that overlap [begin, end).
+  /// Marks the contents of the ranges that overlap [begin, end) as unknown, so that they are searched in full.
   void Forget(const Bytes& begin, const Bytes& end);
-  /// Gives each of `replicas`, which are results of KeysIn, a range of its own. If they are `all` that holds rows, the
-  /// gaps between them become clean.
+  /// Redraws the ranges so that each of `replicas`, which are results of KeysIn, has its own. `all` says that the store
+  /// has no rows outside them, so that the gaps between them become clean.
   void Align(std::vector<KeySpan> replicas, bool all);
-  /// Null unless `keys` were aligned. Valid until the next Align.
+  /// Returns the range with exactly the bounds `keys`, or null if Align made none. Valid until the next Align.
   RangeVersions* Find(const KeySpan& keys);
 
-  /// A few short spans that contain all ranges which are not clean. It shrinks only in Align.
+  /// Returns a few spans with short bounds that cover every range that may hold old versions. Only Align shrinks them.
   const SpanSet& outline() const { return outline_; }
   bool TakeOutlineChange() { return std::exchange(outline_changed_, false); }
 
-  /// For the metrics. Whoever searches keeps them.
+  /// The number of rows that searches have read, for the metrics. VersionSweeper updates it.
   uint64_t read_rows = 0;
-  std::optional<Instant> behind_since;  ///< No round of searches has been completed since then.
+  /// When the oldest unfinished or failed round of searches began; nullopt after a complete round.
+  std::optional<Instant> behind_since;
 
  private:
-  using Ranges = std::map<Bytes, RangeVersions, std::less<>>;  ///< By first key.
+  using Ranges = std::map<Bytes, RangeVersions, std::less<>>;  ///< The ranges by their first key.
 
   ByteView EndOf(Ranges::const_iterator range) const;
   RangeVersions TakeFor(const KeySpan& keys);
