@@ -80,7 +80,8 @@ Result<DataFormat> DetectDataFormat(const std::string& directory, rocksdb::Env* 
   std::vector<std::string> families;
   ORRERY_RETURN_IF_ERROR(FromRocks(rocksdb::DB::ListColumnFamilies(options, engine, &families)));
   if (created && families.size() == kFormat0Families) return DataFormat::kFormat0;
-  // 00001bd flushed the write-ahead log before it added its families, so the tables tell, and a restart stays quick.
+  // Release 0.1.0 flushed the write-ahead log before it added its families, so the tables show the format, and a
+  // restart stays quick.
   SkipWalReplay skip;
   if (families.size() > kFormat0Families) options.wal_filter = &skip;
   ORRERY_ASSIGN_OR_RETURN(const bool is_old, ProbeForFormat0(options, engine));

@@ -34,7 +34,8 @@ bool IsInternalKeyLess(ByteView left, ByteView right) {
 uint64_t HeadOf(ByteView internal_key, size_t prefix_bytes) {
   const size_t rest = internal_key.size() - kTagBytes - prefix_bytes;
   uint64_t head = 0;
-  std::memcpy(&head, internal_key.data() + prefix_bytes, sizeof head);  // At worst it reads into the tag.
+  // This cannot read out of bounds, because an 8-byte tag follows every key.
+  std::memcpy(&head, internal_key.data() + prefix_bytes, sizeof head);
   if (rest < sizeof head) head &= (uint64_t{1} << (8 * rest)) - 1;
   return __builtin_bswap64(head);
 }
