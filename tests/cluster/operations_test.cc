@@ -22,7 +22,7 @@ class OperatedCluster {
     uint64_t founders = 3;
     bool placement = true;
     uint32_t replicas = 3;
-    std::set<uint64_t> old = {};  ///< They boot as release 00001bd.
+    std::set<uint64_t> old = {};  ///< The stores that boot as release 0.1.0.
     uint64_t seed = 1;
   };
 

@@ -34,7 +34,7 @@ class ScriptOperations {
   void Require(bool holds, const std::string& otherwise);
 
   Bytes prefix_;
-  int64_t transfers_sent_ = 0;  ///< But for those that certainly had no effect.
+  int64_t transfers_sent_ = 0;  ///< The number of transfers sent, excluding those that definitely had no effect.
   std::set<int64_t> numbers_;
   std::string violation_;
 };
