@@ -218,7 +218,7 @@ struct MethodInfo {
   uint16_t number;
   const char* name;  ///< Appears in logs, metric labels and the names of fibers, so it must never change.
   Needs needs;
-  MethodEffect effect;  ///< For a method that carries reads too, the effect of its writes. Reads state their own.
+  MethodEffect effect;  ///< The requests of a method that carries both reads and writes may state their own.
   MethodTimeouts timeouts;
   /// The highest cluster version of the first release that serves the method. Earlier releases answer kVersionMismatch.
   uint32_t since;
@@ -286,7 +286,7 @@ inline constexpr MethodInfo kMethodTable[] = {
     {ClusterMethod::kForward, "Forward", kStore, kAtMostOnce, kLongPoll, 3},
     {ClusterMethod::kHistory, "History", kAdmin, kRead, kProbe, 3},
     {ClusterMethod::kStateHash, "StateHash", kAdmin, kRead, kRequest, 3},
-    {ClusterMethod::kEtcd, "Etcd", kAdmin, kAtMostOnce, kRequest, 3},
+    {ClusterMethod::kEtcd, "Etcd", kAdmin, kRepeatMayFail, kRequest, 3},
     {ClusterMethod::kReportRegions, "ReportRegions", kStore, kIdempotent, kRequest, 4},
     {ClusterMethod::kAdopt, "Adopt", kAdmin, kIdempotent, kLongWork, 4},
     {RedisMethod::kTell, "redis: tell", kStore, kAtMostOnce, kRequest, 1},

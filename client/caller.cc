@@ -92,7 +92,7 @@ Caller::Caller(Runtime& runtime, RpcClient& rpc, ClientOptions options, std::opt
     : runtime_(runtime),
       rpc_(rpc),
       options_(std::move(options)),
-      random_(random.value_or(runtime.random).Split("backoff")) {}
+      random_(random.value_or(runtime.random.Split(rpc.counts().calls)).Split("backoff")) {}
 
 PendingCall::Finish Caller::Begin(Target to, const CallRequest& request) {
   PendingCall::Finish finish{.runtime = &runtime_, .effect = EffectOfRequest(request), .method = request.method};
@@ -134,7 +134,8 @@ SendOutcome Caller::Send(const CallRequest& request, Deadline deadline, Function
   SendOutcome outcome{.effect = EffectOfRequest(request)};
   const auto attempt = [&]() -> NextTry {
     const Next next = step(outcome);
-    if (next == Next::kDone) return Status::Ok();
+    const bool is_spent = outcome.effect == MethodEffect::kAtMostOnce && outcome.may_have_effect();
+    if (next == Next::kDone || is_spent) return Status::Ok();
     ORRERY_LOG(runtime_.log, LogLevel::kDebug, "client", "{} is sent again {}: {}", RowOfMethod(request.method).name,
                ReasonFor(next), outcome.status.ToString());
     const StoreId busy = std::exchange(outcome.busy_store, StoreId());
@@ -214,7 +215,6 @@ std::optional<Caller::Failure> Caller::Attempt(StoreId store, const CallRequest&
   ++outcome.failures;
   if (code == StatusCode::kUnknownOutcome) outcome.maybe_applied = true;
   (code == StatusCode::kEpochNotMatch ? outcome.may_fit_again : outcome.may_be_copied) |= reply.answered;
-  if (is_single && outcome.may_have_effect()) return std::nullopt;
   return Failure{.store = store,
                  .code = code,
                  .detail = std::move(detail),
@@ -224,11 +224,9 @@ std::optional<Caller::Failure> Caller::Attempt(StoreId store, const CallRequest&
 
 Caller::Next Caller::TryLeader(Router& members, const CallRequest& request, Deadline deadline, SendOutcome& outcome) {
   const StoreId store = members.Target();
-  const size_t failures = outcome.failures;
   const std::optional<Failure> failure = Attempt(store, request, deadline, outcome);
   if (!failure) {
-    // A request that may be sent only once also ends at a store that does not lead.
-    outcome.failures == failures ? members.Confirm(store) : members.Reject(store, std::nullopt);
+    members.Confirm(store);
     return Next::kDone;
   }
   if (!failure->unreachable) return Redirect(members, *failure);

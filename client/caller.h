@@ -150,7 +150,7 @@ class Caller {
 
   /// Calls `step`, which makes at most one attempt, until it returns kDone or the deadline passes. Suspends.
   SendOutcome Send(const CallRequest& request, Deadline deadline, FunctionRef<Next(SendOutcome&)> step);
-  /// Makes one attempt, and records in `outcome` what it may have done. Returns nullopt if no other attempt may follow.
+  /// Makes one attempt, and records in `outcome` what it may have done. Returns nullopt if the answer is final.
   /// Suspends.
   std::optional<Failure> Attempt(StoreId store, const CallRequest& request, Deadline deadline, SendOutcome& outcome);
   /// Makes one attempt at the store that `members` believes to lead, and updates `members` from the answer. Suspends.

@@ -114,21 +114,22 @@ Result<etcdcallpb::Reply> EtcdMember::Read(const etcdcallpb::Call& call, Deadlin
 Result<etcdcallpb::Reply> EtcdMember::Write(etcdcallpb::Call& call, Deadline deadline) {
   Caller caller(parts_.runtime, parts_.rpc);
   Status no_leader;
-  const SendOutcome outcome = caller.Send({ClusterMethod::kEtcd}, deadline, [&](SendOutcome& so_far) {
-    // A write is delivered at most once, so it goes only to a leader that has answered in the present term.
-    if (!leader_.valid() || !KnowsLeader() || peer()->term() != term_) {
-      no_leader = Read(etcdcallpb::Call(), deadline).status();
-      if (!no_leader.ok()) return Caller::Next::kDone;
-      if (!leader_.valid()) return Caller::Next::kAwaitLeader;
-    }
-    call.set_term(term_.value());
-    call.set_sender(sender_);
-    call.set_number(++writes_);
-    const bool again =
-        caller.Attempt(leader_, {ClusterMethod::kEtcd, call.SerializeAsString()}, deadline, so_far).has_value();
-    if (!so_far.status.ok()) leader_ = StoreId();
-    return again ? Caller::Next::kAwaitLeader : Caller::Next::kDone;
-  });
+  const SendOutcome outcome = caller.Send(
+      {.method = ClusterMethod::kEtcd, .effect = MethodEffect::kAtMostOnce}, deadline, [&](SendOutcome& so_far) {
+        // A write is delivered at most once, so it goes only to a leader that has answered in the present term.
+        if (!leader_.valid() || !KnowsLeader() || peer()->term() != term_) {
+          no_leader = Read(etcdcallpb::Call(), deadline).status();
+          if (!no_leader.ok()) return Caller::Next::kDone;
+          if (!leader_.valid()) return Caller::Next::kAwaitLeader;
+        }
+        call.set_term(term_.value());
+        call.set_sender(sender_);
+        call.set_number(++writes_);
+        const bool again =
+            caller.Attempt(leader_, {ClusterMethod::kEtcd, call.SerializeAsString()}, deadline, so_far).has_value();
+        if (!so_far.status.ok()) leader_ = StoreId();
+        return again ? Caller::Next::kAwaitLeader : Caller::Next::kDone;
+      });
   ORRERY_RETURN_IF_ERROR(no_leader);
   if (outcome.status.ok()) return ParseEtcdReply(outcome.payload);
   // etcd's clients take both errors for an unknown outcome.
