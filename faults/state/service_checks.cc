@@ -97,7 +97,7 @@ void CheckServices(const Inspection& at) {
   const size_t txn_requests = CountTransactionalWork(at);
   CheckReadBudget(at, "point-read-budget", reader.point_budget_, raw_requests);
   CheckReadBudget(at, "range-read-budget", reader.range_budget_, raw_requests);
-  CheckReadBudget(at, "txn-read-budget", services.transactions().read_budget_, txn_requests);
+  CheckReadBudget(at, "txn-read-budget", services.transactions().reads_.read_budget_, txn_requests);
   if (const std::optional<FeedService>& feeds = services.feeds_) {
     CheckReadBudget(at, "feed-read-budget", feeds->read_budget_, feeds->requests_.count());
   }

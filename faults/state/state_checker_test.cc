@@ -400,7 +400,7 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: the services of a store") {
   RawReader& reader = services().raw().reader_;
   CHECK(With(reader.point_budget_.free_.available_, 0) == "state-held/point-read-budget");
   CHECK(With(reader.range_budget_.excess_.locked_, true) == "state-held/range-read-budget");
-  CHECK(With(services().transactions().read_budget_.turn_.locked_, true) == "state-held/txn-read-budget");
+  CHECK(With(services().transactions().reads_.read_budget_.turn_.locked_, true) == "state-held/txn-read-budget");
   RegionWrites& writes = data().raw().led_.begin()->second;
   CHECK(WithEntry(writes.latches_, "k") == "state-held/raw-latches");
   CHECK(WithEntry(writes.log_end_.names_, {}) == "state-held/log-end-index");
