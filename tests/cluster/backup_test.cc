@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include "client/backup/create.h"
+#include "client/backup/raw_cut.h"
 #include "faults/cluster/client_host.h"
 #include "runtime/fiber/scheduler.h"
 #include "tests/cluster/cluster_fixture.h"
@@ -49,6 +50,27 @@ TEST_CASE("Backup: the round trips of a consistent cut do not grow with the regi
   REQUIRE(cluster.RunOnClients({back_up, write}, minutes(5)));
   REQUIRE(made->status().ToString() == "OK");
   CHECK(made->value().segments.size() == kFarRegions);
+  CHECK(cluster.ProbeCount("backup.cut_retried") == 0);
+}
+
+TEST_CASE("Backup: a confirmation that is refused as busy is repeated, and the cut stays") {
+  const auto one_read_at_a_time = [](StoreOptions& options) {
+    options.region.lease_reads = false;
+    options.region.pending_reads_max = 1;
+  };
+  Cluster cluster({.clients = 1, .tune = one_read_at_a_time});
+  REQUIRE(cluster.Initialise().ok());
+  REQUIRE(cluster.Put("key", "value").ok());
+  REQUIRE(cluster.RunOnClients({[](faults::ClientHost& host) {
+    backup::Cluster source(host.runtime(), host.rpc(), host.kv(), nullptr, {.stores = host.kv().router().stores()},
+                           seconds(20));
+    // As after a merge, this border lies inside a region, whose pin is therefore confirmed twice at once.
+    const std::vector<Bytes> borders = {RowKey(KeyMode::kRaw, Keyspace(), "m")};
+    const auto cut = backup::TakeRawCut(source, backup::ScopeOf(std::nullopt, false), borders, minutes(1));
+    REQUIRE(cut.status().ToString() == "OK");
+    CHECK(cut->pins.size() == 2);
+  }}));
+  CHECK(cluster.ProbeCount("region.read.queue_full") >= 2);
   CHECK(cluster.ProbeCount("backup.cut_retried") == 0);
 }
 

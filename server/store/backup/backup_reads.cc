@@ -162,8 +162,10 @@ Status BackupService::ConfirmPin(const backuppb::PinRequest& request, Deadline d
   if (pins_.IsConfirmed(id)) return Status::Ok();
   const Result<RawPin> present = ReadPresent(request.context(), deadline);
   if (pins_.IsConfirmed(id)) return Status::Ok();
+  // A failed read says nothing about the pin. The client asks again, wherever the region is led by then.
+  ORRERY_RETURN_IF_ERROR(present.status());
   const Region& pinned = pin->snapshot.region();
-  const bool same_leadership = present.ok() && present->snapshot.region().id == pinned.id &&
+  const bool same_leadership = present->snapshot.region().id == pinned.id &&
                                present->snapshot.region().epoch.version == pinned.epoch.version &&
                                present->term == pin->term;
   if (same_leadership && present->row_writes == pin->row_writes) {
