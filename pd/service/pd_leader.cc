@@ -200,7 +200,9 @@ Status PdLeader::Propose(const PdCommand& command) {
 Status PdLeader::ConfirmLeadership() const {
   if (!leads()) return NotLeading();
   const Deadline deadline = Deadline::After(runtime_.clock.Now(), kConfirmTimeout.Get());
-  return AwaitConfirmation(*leadership_, deadline).ok() ? Status::Ok() : NotLeading();
+  const Status confirmed = AwaitConfirmation(*leadership_, deadline);
+  // A full queue of reads says nothing about who leads.
+  return confirmed.ok() || confirmed.code() == StatusCode::kBusy ? confirmed : NotLeading();
 }
 
 Status PdLeader::Decide(const Decision& decision, Basis basis) {

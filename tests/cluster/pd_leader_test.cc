@@ -99,7 +99,7 @@ class LedDriver final : public Node, private Leadership {
   bool log_is_full = false;
   /// Is called after each command has been applied and answered.
   std::function<void()> after_command = [] {};
-  bool confirms = true;
+  Status confirmation;  ///< What each request to confirm the leadership gets.
 
  private:
   void Sleep() { runtime_.scheduler.SleepFor(milliseconds(10)); }
@@ -120,9 +120,7 @@ class LedDriver final : public Node, private Leadership {
     });
   }
   void Confirm(Deadline, Callback<void(Status)> done) override {
-    Later([this, done = std::move(done)]() mutable {
-      done(confirms ? Status::Ok() : Status(StatusCode::kTimeout, "no quorum answers"));
-    });
+    Later([this, done = std::move(done)]() mutable { done(confirmation); });
   }
   void Later(auto callback) { tasks_.push_back(runtime_.domain.Spawn({"log", tasks_.size()}, std::move(callback))); }
 
@@ -216,6 +214,15 @@ TEST_CASE("PdLeader: repeated requests add nothing to a stalled log") {
   });
 }
 
+TEST_CASE("PdLeader: a leader whose queue of reads is full is busy, and one without a quorum does not lead") {
+  LeadDriver([](LedDriver& driver) {
+    driver.confirmation = Status(StatusCode::kBusy, "too many reads wait for a quorum");
+    CHECK(driver.leader.ShowGc().code() == StatusCode::kBusy);
+    driver.confirmation = Status(StatusCode::kTimeout, "no quorum answers");
+    CHECK(driver.leader.ShowGc().code() == StatusCode::kNotLeader);
+  });
+}
+
 TEST_CASE("PdLeader: no error denies a change that the log has taken") {
   const Deadline never = Deadline::Never();
   const ServiceOrder hold{.service = "export", .safe_point = Timestamp(5), .lifetime_ms = 60'000};
@@ -245,11 +252,11 @@ TEST_CASE("PdLeader: no error denies a change that the log has taken") {
         CHECK(driver.leader.DrainStore(StoreId(3)).ok());
         CHECK(driver.leader.CreateKeyspace({.name = "old"}, never).ok());
         driver.after_command = [&driver, is_deposed] {
-          driver.confirms = false;
+          driver.confirmation = Status(StatusCode::kTimeout, "no quorum answers");
           if (is_deposed && driver.leader.leads()) driver.leader.OnLeadershipEnds(kPdRegion);
         };
         const Status answer = change.second(driver);
-        CHECK_FALSE(driver.confirms);
+        CHECK_FALSE(driver.confirmation.ok());
         CHECK_MESSAGE((answer.ok() || answer.code() == StatusCode::kUnknownOutcome), answer.ToString());
         // A request that has changed nothing still gets an error that says so.
         CHECK(driver.leader.ChangeSettings({}, LogIndex()).code() == StatusCode::kNotLeader);
