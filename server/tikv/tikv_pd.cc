@@ -231,8 +231,8 @@ Result<Timestamp> TikvPd::ForwardTso(uint32_t count) {
 
 Status TikvPd::IsBootstrapped(const pdpb::IsBootstrappedRequest&, pdpb::IsBootstrappedResponse& response) {
   const PdState* state = State();
-  if (state == nullptr && AskLeaderFor(kIsBootstrappedPath, response).ok()) return Status::Ok();
-  response.set_bootstrapped(state != nullptr && !state->cluster().founding.empty());
+  if (state == nullptr) return AskLeaderFor(kIsBootstrappedPath, response);
+  response.set_bootstrapped(!state->cluster().founding.empty());
   return Status::Ok();
 }
 

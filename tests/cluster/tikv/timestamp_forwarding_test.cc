@@ -84,6 +84,7 @@ TEST_CASE("Timestamp forwarding: a store that is no member names the members, an
   cluster.world().Partition({NodeId(4)}, {NodeId(1), NodeId(2), NodeId(3)});
   REQUIRE(cluster.Run([&](KvClient&, AdminClient&) {
     CHECK(RoutingClient(cluster).Send(4, faults::kPdTxnPort, "/pdpb.PD/GetMembers", {""}).status == "14");
+    CHECK(RoutingClient(cluster).Send(4, faults::kPdTxnPort, "/pdpb.PD/IsBootstrapped", {""}).status == "14");
   }));
 }
 
