@@ -254,10 +254,7 @@ Status CommandOperations::PlayScript(const Access& access, uint64_t id, Random& 
   for (const ScriptedCommand& command : script) {
     if (command.reply.empty()) continue;
     ORRERY_ASSIGN_OR_RETURN(const RedisAnswer reply, visit.TakeAnswer(access.deadline));
-    const bool reads_cluster = command.words[0] == "WATCH" || command.words[0] == "EXISTS";
-    // A simulated store has this limit only during the fault `low_memory`.
-    const bool lacks_memory = reply.text.starts_with("OOM ") && reply.text.find("limits.memory_bytes") != Bytes::npos;
-    if (reads_cluster || lacks_memory) ORRERY_RETURN_IF_ERROR(ClusterErrorIn(reply));
+    if (command.MayBeRefusedWith(reply)) return reply.Outcome();
     if (command.Accepts(reply) || !script_violation_.empty()) continue;
     script_violation_ = DescribeRedisWords(command.words) + " returned '" + Printable(reply.ToString()) +
                         "', expected '" + Printable(command.reply) + "'";

@@ -53,6 +53,20 @@ std::set<Bytes> SuccessfulCommands() {
   return names;
 }
 
+TEST_CASE("Connection script: TRYAGAIN is accepted only from commands that read the cluster or look up a user") {
+  const auto may_refuse = [](const RedisWords& words, const Bytes& error) {
+    return ScriptedCommand{.words = words}.MayBeRefusedWith({.kind = RedisAnswer::Kind::kError, .text = error});
+  };
+  CHECK(may_refuse({"AUTH", "nobody", "any"}, "TRYAGAIN later"));
+  CHECK(may_refuse({"HELLO", "3", "AUTH", "nobody", "any"}, "TRYAGAIN later"));
+  CHECK(may_refuse({"EXISTS", "key"}, "TRYAGAIN later"));
+  CHECK_FALSE(may_refuse({"AUTH", "nobody", "any"}, "UNKNOWN outcome"));
+  CHECK_FALSE(may_refuse({"AUTH", "nobody", "any"}, "ERR other"));
+  CHECK_FALSE(may_refuse({"AUTH", "default", "any"}, "TRYAGAIN later"));
+  CHECK_FALSE(may_refuse({"AUTH", "any"}, "TRYAGAIN later"));
+  CHECK_FALSE(may_refuse({"CLIENT", "GETNAME"}, "TRYAGAIN later"));
+}
+
 TEST_CASE("Redis commands: each one that writes has a rule for its keyspace events") {
   const RedisCommandTable server = AllRedisCommands();
   for (const auto& entry : server.by_name()) {

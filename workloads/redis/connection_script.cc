@@ -1,6 +1,9 @@
 #include "workloads/redis/connection_script.h"
 
+#include <algorithm>
+
 #include "workloads/redis/command_grammar.h"
+#include "workloads/redis/link.h"
 
 namespace orrery {
 namespace {
@@ -95,6 +98,17 @@ Script SubscriptionScript(const Bytes& name) {
 bool ScriptedCommand::Accepts(const RedisAnswer& answer) const {
   const std::string text = answer.ToString();
   return reply.ends_with('*') ? text.starts_with(std::string_view(reply).substr(0, reply.size() - 1)) : text == reply;
+}
+
+bool ScriptedCommand::MayBeRefusedWith(const RedisAnswer& answer) const {
+  if (ClusterErrorIn(answer).ok()) return false;
+  const bool reads_cluster = words[0] == "WATCH" || words[0] == "EXISTS";
+  // A simulated store has this limit only during the fault `low_memory`.
+  const bool lacks_memory = answer.text.starts_with("OOM ") && answer.text.find("limits.memory_bytes") != Bytes::npos;
+  // That needs the list of users, and a turn to hash the password. The user `default` needs neither.
+  const auto auth = std::ranges::find(words, "AUTH");
+  const bool logs_in = (words[0] == "AUTH" || words[0] == "HELLO") && words.end() - auth == 3 && auth[1] != "default";
+  return reads_cluster || lacks_memory || (logs_in && answer.text.starts_with("TRYAGAIN "));
 }
 
 Script DrawConnectionScript(const Bytes& name, const Bytes& password, Random& random) {

@@ -14,6 +14,8 @@ struct ScriptedCommand {
   std::string reply;  ///< As of RedisAnswer::ToString; a final `*` stands for any rest. Empty: there is none.
 
   bool Accepts(const RedisAnswer& answer) const;
+  /// Whether the manual allows a store to answer it with this refusal, which ends the script.
+  bool MayBeRefusedWith(const RedisAnswer& answer) const;
 };
 
 /// The commands of one connection from its first byte to QUIT: authentication, its own settings, discarded
