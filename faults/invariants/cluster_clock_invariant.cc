@@ -12,10 +12,12 @@ namespace {
 constexpr Duration kLeadersAhead = seconds(6);
 /// Of clocks that no fault has touched.
 constexpr int64_t kUsualDriftPpb = 100'000;
+constexpr Duration kUsualSkew = milliseconds(300);
 
 }  // namespace
 
-ClusterClockInvariant::ClusterClockInvariant(uint32_t founders) {
+ClusterClockInvariant::ClusterClockInvariant(uint32_t founders, WallTime epoch)
+    : epoch_ms_(Duration(epoch.nanos) / milliseconds(1)) {
   std::set<NodeId> voters;
   for (uint64_t id = 1; id <= founders; ++id) voters.emplace(id);
   OnVoters(voters);
@@ -48,13 +50,12 @@ void ClusterClockInvariant::UpdateBound() {
   }
 }
 
-std::string ClusterClockInvariant::Look(std::span<const uint64_t> times_ms, Duration now) {
+std::string ClusterClockInvariant::Look(std::span<const uint64_t> times_ms, Duration now) const {
   const auto latest = static_cast<int64_t>(times_ms.empty() ? 0 : std::ranges::max(times_ms));
-  if (latest == 0 || (epoch_ms_ == 0 && !offsets_.empty())) return "";
-  if (epoch_ms_ == 0) epoch_ms_ = latest - now / milliseconds(1);
+  if (latest == 0) return "";
   const Duration ahead = milliseconds(latest - epoch_ms_) - now;
   const Duration drift(now / milliseconds(1) * std::max(drift_ppb_, kUsualDriftPpb) / 1000);
-  if (ahead <= majority_ahead_ + kLeadersAhead + drift) return "";
+  if (ahead <= majority_ahead_ + kUsualSkew + kLeadersAhead + drift) return "";
   return fmt::format("the cluster's time is {} s ahead, but a majority of clocks was at most {} s ahead",
                      ahead / seconds(1), majority_ahead_ / seconds(1));
 }

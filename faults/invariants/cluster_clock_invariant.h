@@ -14,15 +14,15 @@ namespace orrery::faults {
 /// the placement driver or, in a cluster without one, those of the only region. Pure.
 class ClusterClockInvariant {
  public:
-  /// Stores 1 to `founders` are the first voters.
-  explicit ClusterClockInvariant(uint32_t founders);
+  /// Stores 1 to `founders` are the first voters. `epoch` is the true time when the world began.
+  ClusterClockInvariant(uint32_t founders, WallTime epoch);
 
   /// From now on a majority of these counts, too: a store may go by any membership that it has applied.
   void OnVoters(const std::set<NodeId>& voters);
   void OnFault(const FaultEntry& fault);
-  /// `times_ms`: the cluster's time as the running stores know it at the world's time `now`. The first that is not 0
-  /// must come before any clock is set. Empty while the invariant holds, else what is wrong.
-  std::string Look(std::span<const uint64_t> times_ms, Duration now);
+  /// `times_ms`: the cluster's time as the running stores know it at the world's time `now`. Empty while the
+  /// invariant holds, else what is wrong.
+  std::string Look(std::span<const uint64_t> times_ms, Duration now) const;
 
  private:
   struct Offset {
@@ -36,7 +36,7 @@ class ClusterClockInvariant {
   std::map<NodeId, Offset> offsets_;
   Duration majority_ahead_{};
   int64_t drift_ppb_ = 0;  ///< The fastest that a fault has made any clock run.
-  int64_t epoch_ms_ = 0;   ///< The true calendar when the world began; 0: not known yet.
+  int64_t epoch_ms_;
 };
 
 }  // namespace orrery::faults

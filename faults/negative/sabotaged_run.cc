@@ -131,7 +131,7 @@ class SabotagedCluster {
   const SabotagedRun& run_;
   const RunPlan plan_;
   const std::unique_ptr<Workload> workload_;
-  ClockWatch clocks_{plan_.shape};
+  ClockWatch clocks_{plan_.shape, sim::kDefaultWallEpoch};
   sim::World world_{{.choices = plan_.choices}};
   SimCluster cluster_{world_, plan_.shape};
   SimObserver observer_{cluster_, plan_.shape, [](Duration span) { return span; }};

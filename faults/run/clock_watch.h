@@ -17,8 +17,8 @@ namespace orrery::faults {
 /// Follows the time that the stores know, for workloads and for ClusterClockInvariant. Changes nothing in the world.
 class ClockWatch {
  public:
-  /// `shape` outlives the watch.
-  explicit ClockWatch(const ClusterShape& shape) : shape_(shape), invariant_(shape.stores) {}
+  /// `shape` outlives the watch. `epoch` is the true time when the world began.
+  ClockWatch(const ClusterShape& shape, WallTime epoch) : shape_(shape), invariant_(shape.stores, epoch) {}
 
   const ClusterTime& cluster_time() const { return cluster_time_; }
   void OnFault(const FaultEntry& fault) { invariant_.OnFault(fault); }

@@ -539,7 +539,7 @@ class Simulation {
   const RunPlan plan_;
   const SimulationOptions& options_;
   Random random_;
-  ClockWatch clocks_{plan_.shape};
+  ClockWatch clocks_{plan_.shape, options_.wall_epoch};
   ClientNames client_names_{plan_, options_.trace};
   std::vector<std::unique_ptr<Workload>> workloads_;
   std::vector<ModuleWorkload*> modules_;  ///< Those of them that come from modules.
