@@ -29,7 +29,7 @@ class NoRocks final : public RocksHost {
 }  // namespace
 
 Instant SimClock::FreshNow() {
-  if (core_.fresh_jumps && node_.in_turn() && probes_.Buggify("sim.clock.fresh_jump", kFreshJumpProbability)) {
+  if (node_.in_turn() && probes_.Buggify("sim.clock.fresh_jump", kFreshJumpProbability)) {
     const uint64_t word = core_.choices.Word(ChoiceStream::kBuggify, actor_hash_, ++jumps_);
     const auto span = milliseconds(int64_t{1} << Choices::Scale(word, kFreshJumpDoublings));
     node_.PauseWithinTurn(span);
@@ -65,7 +65,7 @@ NodeBoot::NodeBoot(WorldCore& core, SimNode& machine, uint64_t number)
     : actor(core.ActorOf(fmt::format("{}/boot{}", machine.actor().name, number))),
       scheduler(core.stacks, &core.fiber_rank),
       domain(scheduler, actor.name),
-      probes(core.choices, machine.id(), actor.hash, core.probe_hits, core.bends),
+      probes(core.choices, machine.id(), actor.hash, core.probe_hits, core.bends, core.ended_sites),
       log(core, actor),
       clock(core, machine, probes, actor.hash),
       process(*this),

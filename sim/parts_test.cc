@@ -141,8 +141,9 @@ TEST_CASE("SimProbes: sites are active by seed, draws depend on the actor alone,
   const Choices choices(pinned);
   ProbeCounts hits;
   ProbeCounts bends;
+  SiteNames ended;
   const auto draw = [&](bool disturbed) {
-    SimProbes probes(choices, NodeId(1), Hash64("node1/boot1"), hits, bends);
+    SimProbes probes(choices, NodeId(1), Hash64("node1/boot1"), hits, bends, ended);
     std::vector<bool> drawn;
     for (int i = 0; i < 100; ++i) {
       if (disturbed) CHECK(!probes.Buggify("b.site", 1));
@@ -153,9 +154,11 @@ TEST_CASE("SimProbes: sites are active by seed, draws depend on the actor alone,
   CHECK(draw(false) == draw(true));
   CHECK(bends.Count("a.site") > 50);
   CHECK(bends.Count("b.site") == 0);
+  ended.emplace("a.site");
+  CHECK(draw(false) == std::vector<bool>(100, false));
 
-  SimProbes(choices, NodeId(3), 0, hits, bends).Hit("a.probe");
-  SimProbes(choices, NodeId(2), 0, hits, bends).Hit("a.probe");
+  SimProbes(choices, NodeId(3), 0, hits, bends, ended).Hit("a.probe");
+  SimProbes(choices, NodeId(2), 0, hits, bends, ended).Hit("a.probe");
   CHECK(hits.Last("a.probe").count == 2);
   CHECK(hits.Last("a.probe").where == NodeId(2));
   CHECK_FALSE(hits.Last("b.probe").where.valid());

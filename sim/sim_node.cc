@@ -78,7 +78,7 @@ SimNode::SimNode(WorldCore& core, NodeId id, NodeFactory factory, NodeOptions op
       actor_(core.ActorOf(options_.name)),
       factory_(std::move(factory)),
       clock_(options_.clock, core.choices, actor_.hash, core.options.wall_epoch),
-      disk_probes_(core.choices, id_, actor_.hash, core.probe_hits, core.bends),
+      disk_probes_(core.choices, id_, actor_.hash, core.probe_hits, core.bends, core.ended_sites),
       disk_(MakeDisk(core, actor_, options_, disk_probes_)),
       keys_(core.choices.Of(ChoiceStream::kDisk, actor_.name).Split("keys"), options_.encrypts),
       wake_(std::make_unique<WakeEvent>(*this)),

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -46,13 +47,16 @@ class ProbeCounts {
   std::unordered_map<std::string_view, ProbeSighting> counts_;
 };
 
+using SiteNames = std::set<std::string, std::less<>>;
+
 /// What one actor sees as its Probes. Hits are counted per run; Buggify is a function of
 /// (seed, site) for whether the site is active, then of (site, actor, how often this actor came here).
 class SimProbes final : public Probes {
  public:
-  /// `node`: the actor's machine; an invalid id for what belongs to none.
-  SimProbes(const Choices& choices, NodeId node, uint64_t actor_hash, ProbeCounts& hits, ProbeCounts& bends)
-      : choices_(choices), node_(node), actor_hash_(actor_hash), hits_(hits), bends_(bends) {}
+  /// `node`: the actor's machine; an invalid id for what belongs to none. A site stays inactive once it is in `ended`.
+  SimProbes(const Choices& choices, NodeId node, uint64_t actor_hash, ProbeCounts& hits, ProbeCounts& bends,
+            const SiteNames& ended)
+      : choices_(choices), node_(node), actor_hash_(actor_hash), hits_(hits), bends_(bends), ended_(ended) {}
 
   void Hit(const char* name) override { hits_.Add(name, node_); }
   bool Buggify(const char* site, double probability) override;
@@ -69,6 +73,7 @@ class SimProbes final : public Probes {
   uint64_t actor_hash_;
   ProbeCounts& hits_;
   ProbeCounts& bends_;
+  const SiteNames& ended_;
   std::unordered_map<std::string_view, Site> sites_;
 };
 

@@ -70,8 +70,9 @@ void World::BootAll() {
 void World::Crash(NodeId node, CrashKind kind) {
   Find(*core_, node).Crash(kind);
 }
-void World::EndFreshJumps() {
-  core_->fresh_jumps = false;
+
+void World::EndBuggifySite(std::string_view site) {
+  core_->ended_sites.emplace(site);
 }
 
 void World::CrashAtDiskMutation(NodeId node, uint64_t k, CrashKind kind) {

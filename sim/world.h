@@ -90,8 +90,10 @@ class World {
   /// Processes that boot from now on hand every engine that they open to `wrapper`, which may be null and outlives
   /// them.
   void WrapEngines(EngineWrapper* wrapper);
+  /// From now on no process takes the unusual path at this Buggify site.
+  void EndBuggifySite(std::string_view site);
   /// FreshNow() runs ahead no more: processes are not paused within turns from now on.
-  void EndFreshJumps();
+  void EndFreshJumps() { EndBuggifySite("sim.clock.fresh_jump"); }
   /// Crash, if up, then Boot.
   void Restart(NodeId node, CrashKind kind);
   /// Asks for a graceful stop; the node ends by Process::Exit. Harmless if down.

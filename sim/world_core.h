@@ -97,13 +97,13 @@ class WorldCore {
   uint64_t recorded = 0;              ///< Events in the fingerprint.
   uint64_t steps = 0;                 ///< Events fired.
   const SimNode* restless = nullptr;  ///< Its loop does not come to rest.
-  bool fresh_jumps = true;            ///< Whether FreshNow() may run ahead.
   bool turn_running = false;          ///< Some node's turn is under way.
   int64_t last_activity = 0;          ///< Last delivery, job or change of a disk.
   WorldFaultCounts faults{};
   ProbeCounts probe_hits;
   ProbeCounts bends;
-  SimProbes harness_probes{choices, NodeId(), 0, probe_hits, bends};
+  SiteNames ended_sites;  ///< See World::EndBuggifySite.
+  SimProbes harness_probes{choices, NodeId(), 0, probe_hits, bends, ended_sites};
   std::set<std::string, std::less<>> latencies_used;  ///< Of those given by name.
   std::vector<NodeExit> exits;
   std::function<void(const NodeExit&)> on_exit;

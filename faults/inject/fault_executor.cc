@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "faults/inject/faulty_sites.h"
 #include "faults/inject/low_memory.h"
 
 namespace orrery::faults {
@@ -100,7 +101,7 @@ void FaultExecutor::StopAndHeal() {
   stopped_ = true;
   regions_.Stop();
   world_.HealNetwork();
-  world_.EndFreshJumps();  // Pauses of up to 4 s each: a fault like any other.
+  for (const std::string_view site : kFaultySites) world_.EndBuggifySite(site);
   world_.SetNetworkOptions(calm_network_);
   for (const StoreId store : cluster_.stores()) {
     const NodeId node = NodeIdOf(store);

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "faults/cluster/sim_cluster.h"
+#include "faults/inject/fault_executor.h"
+#include "faults/inject/faulty_sites.h"
 #include "faults/invariants/outcome_watch.h"
 #include "faults/invariants/snapshot_cost_invariant.h"
 #include "faults/run/simulation.h"
@@ -14,6 +16,7 @@
 #include "runtime/process.h"
 #include "runtime/runtime.h"
 #include "sim/disk/sim_file.h"
+#include "sim/sim_probes.h"
 #include "storage/damage_record.h"
 
 namespace orrery::faults {
@@ -133,6 +136,22 @@ std::string OutcomeAfter(std::function<void(sim::World&)> action, RunPlan plan =
 TEST_CASE("Run invariants: the runs of these tests pass without sabotage") {
   CHECK(RunPlanned(FaultlessPlan(false), {}).outcome == "ok");
   CHECK(RunPlanned(FaultlessPlan(true), {}).outcome == "ok");
+}
+
+TEST_CASE("Healing: it ends the Buggify sites that are faults, and no others") {
+  sim::World world({.choices = {.seed = 1, .buggify_active = 1}});
+  SimCluster cluster(world, {});
+  FaultExecutor executor(cluster, [](const FaultEntry&) {});
+  const auto inactive = [&world] {
+    std::vector<std::string_view> sites = sim::AllBuggifySites();
+    std::erase_if(sites, [&](std::string_view site) { return world.probes().Buggify(site.data(), 1); });
+    return sites;
+  };
+  std::vector<std::string_view> expected = inactive();
+  expected.insert(expected.end(), std::begin(kFaultySites), std::end(kFaultySites));
+  std::ranges::sort(expected);
+  executor.StopAndHeal();
+  CHECK(inactive() == expected);
 }
 
 TEST_CASE("Run invariants: a store exits without a fault") {
