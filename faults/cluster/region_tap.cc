@@ -33,6 +33,15 @@ const RpcMethod kForDriversQuorum[] = {PdMethod::kTimestamps,       PdMethod::kI
 const RpcMethod kForOneStore[] = {KvMethod::kIdentify,     KvMethod::kStatus,        TrafficMethod::kReport,
                                   ClusterMethod::kInspect, ClusterMethod::kLogLevel, ClusterMethod::kHistory,
                                   AccessMethod::kSync};
+/// These count against limits.slow_reads_max, some only while they wait for the disk.
+const RpcMethod kSlowReads[] = {StoreMethod::kRawGet,
+                                StoreMethod::kRawBatchGet,
+                                StoreMethod::kRawScan,
+                                StoreMethod::kRawBatchScan,
+                                StoreMethod::kRawDeleteRange,
+                                StoreMethod::kRawGetKeyTtl,
+                                StoreMethod::kRawCompareAndSwap,
+                                StoreMethod::kRawChecksum};
 
 bool IsForPlacementDriver(uint16_t method) {
   return method >= static_cast<uint16_t>(PdMethod::kRegister) && method < static_cast<uint16_t>(TrafficMethod::kReport);
@@ -181,6 +190,7 @@ void RegionTap::NoteAdmission(const Attempt& attempt, bool is_busy) {
   Refusals& refusals = refusals_.try_emplace(key, Refusals{.first = now, .last = now}).first->second;
   if (now - std::exchange(refusals.last, now) > kRefusalsApart) refusals.first = now;
   turn_due_ = std::max(turn_due_, std::min(refusals.first + kTurnWithin, now + kRetriesWithin));
+  if (std::ranges::count(kSlowReads, attempt.method, &RpcMethod::number) > 0) slow_read_due_ = now + kRetriesWithin;
 }
 
 void RegionTap::OnDisconnect(Endpoint peer) {

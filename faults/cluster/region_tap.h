@@ -62,6 +62,9 @@ class RegionTap final : public Network, private Receiver {
   Duration attempt_timeout() const { return attempt_timeout_; }
   /// Until when a request that a store has refused as busy may still be waiting for its turn.
   Instant turn_due() const { return turn_due_; }
+  /// Until when the client may be backing off because a request that counts against limits.slow_reads_max was refused
+  /// as busy. That limit keeps no reserve, so the same request may be refused any number of times.
+  Instant slow_read_due() const { return slow_read_due_; }
   /// The longest TTL that a store has acknowledged to a heartbeat of the transaction; zero if there is none.
   Duration RenewedTtl(uint64_t start_timestamp) const;
   /// How often a store has answered that it no longer remembers a transaction.
@@ -105,6 +108,7 @@ class RegionTap final : public Network, private Receiver {
   Duration attempt_timeout_{};
   std::map<std::pair<StoreId, uint16_t>, Refusals> refusals_;  ///< Since that method was last admitted there.
   Instant turn_due_ = Instant::Min();
+  Instant slow_read_due_ = Instant::Min();
   std::map<uint64_t, uint64_t> heartbeats_;  ///< The transactions of unanswered heartbeats, by sequence number.
   std::map<uint64_t, Duration> renewed_;
 };

@@ -85,6 +85,20 @@ TEST_CASE_FIXTURE(TappedClient,
   CHECK(tap.turn_due() > now);
 }
 
+TEST_CASE_FIXTURE(TappedClient,
+                  "RegionTap: each refusal of a slow read as busy explains one backoff, and nothing else does") {
+  Ask(StoreMethod::kRawPut, ForRegionFive<kvrpcpb::RawPutRequest>());
+  Answer(StatusCode::kBusy);
+  Ask(StoreMethod::kRawScan, ForRegionFive<kvrpcpb::RawScanRequest>());
+  Answer(StatusCode::kNotLeader);
+  CHECK(tap.slow_read_due() < now);
+  for (int refusal = 0; refusal < 10; ++refusal, now = now + milliseconds(400)) {
+    Ask(StoreMethod::kRawScan, ForRegionFive<kvrpcpb::RawScanRequest>());
+    Answer(StatusCode::kBusy);
+    CHECK(tap.slow_read_due() == now + milliseconds(600));
+  }
+}
+
 TEST_CASE_FIXTURE(TappedClient, "RegionTap: only a heartbeat that was acknowledged renews a lock") {
   kvrpcpb::TxnHeartBeatRequest heartbeat;
   heartbeat.set_start_version(77);

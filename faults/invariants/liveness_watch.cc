@@ -149,7 +149,12 @@ void LivenessWatch::NoteAttempts(Asking& asking) {
   const std::optional<Instant> clock = world_.ClockOf(request.needs.process);
   if (tap == nullptr || !clock) return;
   const Duration now = world_.Now();
-  if (cluster_.shape().crowded() && tap->turn_due() >= *clock) request.counted = std::max(request.counted, now);
+  const ClusterShape& shape = cluster_.shape();
+  const bool others_can_fill_slow_reads = shape.options.slow_reads_max < shape.clients;
+  if ((shape.crowded() && tap->turn_due() >= *clock) ||
+      (others_can_fill_slow_reads && tap->slow_read_due() >= *clock)) {
+    request.counted = std::max(request.counted, now);
+  }
   for (const auto& [sequence, attempt] : tap->attempts()) {
     if (attempt.expires >= *clock) requests_.OnAwaits(request, sequence, attempt, now - (*clock - attempt.sent), now);
   }
