@@ -1,4 +1,5 @@
-// Generated requests against one store, without replication, faults or other clients. Other seeds:
+// Generated requests against one store, without replication, faults or other clients, and how they find their region.
+// Other seeds:
 //
 //   orrery_requests_test --rand-seed=7
 
@@ -18,6 +19,7 @@
 #include "workloads/requests/admin_requests.h"
 #include "workloads/requests/episode_runner.h"
 #include "workloads/requests/message_fields.h"
+#include "workloads/requests/region_channel.h"
 #include "workloads/requests/requests_workload.h"
 
 namespace orrery::faults {
@@ -252,6 +254,30 @@ TEST_CASE("Generated requests: the workload reports data that its requests did n
     for (uint64_t ordinal = 1; ordinal <= 10; ++ordinal) run(ordinal);  // On the keys of the first ten.
     CHECK(workload.Judge().law == RequestsWorkload::kInvariant);
   });
+}
+
+TEST_CASE("RegionChannel: it finds a region that was split, although the store that it asks first is cut off") {
+  Cluster cluster({.clients = 1, .placement = true});
+  REQUIRE(cluster.Initialise().ok());
+  REQUIRE(cluster.Put("a", "1").ok());
+  cluster.world().RunFor(seconds(3));
+  cluster.world().Partition({NodeId(1)}, {NodeId(2), NodeId(3)});
+  cluster.world().RunFor(seconds(10));
+  REQUIRE(cluster.RunOnClients({[](ClientHost& host) {
+    const Deadline soon = host.DeadlineIn(seconds(30));
+    const RegionId child(host.pd().GetIds(1, soon).value());
+    REQUIRE(host.admin().Split(RowKey(KeyMode::kRaw, Keyspace(), "m"), child, soon).ok());
+    WorkloadClient client{host.runtime(), host.kv(), 0, Random(1)};
+    client.rpc = &host.rpc();
+    client.transactions = &host.transactions();
+    RegionChannel::Routes routes{.answered = StoreId(1)};
+    RegionChannel channel(client, routes, {.mode = KeyMode::kRaw}, Random(2), host.DeadlineIn(seconds(10)));
+    kvrpcpb::RawGetRequest request;
+    request.set_key("a");
+    const Bytes row = RowKey(KeyMode::kRaw, Keyspace(), "a");
+    const auto delivery = channel.Send(ModelledMethodOf(StoreMethod::kRawGet), request, row, row + '\0');
+    CHECK(delivery.answer.status().ToString() == "OK");
+  }}));
 }
 
 }  // namespace

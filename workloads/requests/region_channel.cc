@@ -126,7 +126,10 @@ Result<StoreAnswer> RegionChannel::AskLeader(const ModelledMethod& method, Messa
     if (error == nullptr || error->has_raft_entry_too_large()) return std::nullopt;
     delivery.had_unknown_attempt |= !IsCleanRefusal(*error);
     RegionRefusal refusal = RefusalOf(*error);
-    refusal.detail.regions.clear();  // Each API version spells their borders differently.
+    // Each API version spells the borders of these regions differently, so the region is looked up again instead.
+    refusal.detail.regions.clear();
+    // The store that named the outdated region may be cut off, and would name it for as long as that lasts.
+    if (refusal.status.code() == StatusCode::kEpochNotMatch) sender_.regions().AskAnother();
     return refusal;
   };
   const SendOutcome outcome = sender_.SendToRegion(
