@@ -5,6 +5,7 @@
 #include "api/protocol/grpc/grpc_text.h"
 #include "api/protocol/grpc/gzip.h"
 #include "api/protocol/http/http_fetch.h"
+#include "client/options.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/future.h"
@@ -15,9 +16,8 @@
 namespace orrery {
 namespace {
 
-constexpr Duration kPdAttemptTimeout = seconds(1);
-/// The health page waits a second for a member that is silent.
-constexpr Duration kHealthAttemptTimeout = milliseconds(1500);
+/// The health page waits a second for a member that is silent, which is as long as a first attempt lasts.
+constexpr Duration kHealthExtraTime = milliseconds(500);
 constexpr Duration kPdRetryPause = milliseconds(50);
 constexpr size_t kPdAnswerBytesMax = size_t{8} << 20;
 constexpr double kGzipShare = 0.2;
@@ -74,10 +74,11 @@ GrpcPdGateway::GrpcPdGateway(Runtime& runtime, const std::map<StoreId, std::stri
 }  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): members_ owns both lines.
 
 Result<PdGateway::Reply> GrpcPdGateway::TryMembers(size_t& position, const Attempt& attempt, Deadline deadline) {
-  while (true) {
+  for (size_t timeouts = 0;;) {
     const size_t tried = position;
-    Result<Bytes> body =
-        attempt(members_[tried], deadline.Earlier(Deadline::After(runtime_.clock.Now(), kPdAttemptTimeout)));
+    const Deadline limit = Deadline::After(runtime_.clock.Now(), ClientOptions().AttemptTimeout(timeouts, 0));
+    Result<Bytes> body = attempt(members_[tried], deadline.Earlier(limit));
+    if (limit.PassedAt(runtime_.clock.Now())) ++timeouts;
     if (body.ok()) return Reply{.member = members_[tried].store, .body = *std::move(body)};
     if (body.code() == StatusCode::kCorruption) return body.status();
     if (position == tried) position = (tried + 1) % members_.size();
@@ -110,9 +111,7 @@ Result<PdGateway::Reply> GrpcPdGateway::Call(const std::string& path, const Byte
 
 Result<PdGateway::Reply> GrpcPdGateway::Get(const std::string& target, Deadline deadline) {
   const auto attempt = [&](const Member& member, Deadline limit) -> Result<Bytes> {
-    if (target.ends_with("/health")) {
-      limit = deadline.Earlier(Deadline::After(runtime_.clock.Now(), kHealthAttemptTimeout));
-    }
+    if (target.ends_with("/health")) limit = deadline.Earlier(Deadline::After(limit.at(), kHealthExtraTime));
     ORRERY_ASSIGN_OR_RETURN(HttpResponse page, FetchPage(runtime_, member.address, target, kPdAnswerBytesMax, limit));
     if (page.status == 200) return std::move(page.body);
     return Status(page.status == 503 ? StatusCode::kUnavailable : StatusCode::kCorruption,
