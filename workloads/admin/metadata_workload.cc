@@ -107,11 +107,11 @@ Status MetadataWorkload::CreateKeyspace(Step& step) {
   unrequested_.erase(name);
   const Result<KeyspaceList> list = step.client.pd->Call<KeyspaceList>(
       PdAdminMethod::kCreateKeyspace, EncodePd(KeyspaceOverview{.name = name}), step.deadline);
-  // After a lost answer, nobody can tell the client whose request has created the keyspace.
-  const bool exists =
-      list.code() == StatusCode::kAlreadyExists ||
-      (list.code() == StatusCode::kUnknownOutcome && FindKeyspace(*step.client.pd, name, step.deadline).ok());
-  ORRERY_RETURN_IF_ERROR(exists ? Status::Ok() : list.status());
+  if (list.code() == StatusCode::kUnknownOutcome) {
+    if (!EnsureKeyspace(*step.client.pd, {.name = name}, step.deadline).ok()) return list.status();
+  } else if (list.code() != StatusCode::kAlreadyExists) {
+    ORRERY_RETURN_IF_ERROR(list.status());
+  }
   const bool is_new = required.emplace(name, 0).second;
   if (!list.ok()) {
     ORRERY_ASSIGN_OR_RETURN(const auto all,
