@@ -16,6 +16,7 @@
 #include "api/proto/coprocessor.pb.h"
 #include "api/proto/feedpb.pb.h"
 #include "api/proto/kvrpcpb.pb.h"
+#include "faults/negative/message_edits.h"
 #include "faults/negative/sabotaged_run.h"
 #include "workloads/redis/redis_workload.h"
 #include "workloads/values.h"
@@ -32,30 +33,8 @@ struct SidedCase {
   std::string violation;  ///< The beginning of its name.
 };
 
-template <class Message>
-void RewritePayload(Bytes& payload, const std::function<void(Message&)>& edit) {
-  Message message;
-  ORRERY_ASSERT(message.ParseFromString(payload));
-  edit(message);
-  payload = message.SerializeAsString();
-}
-
-template <class Message>
-Sabotage OnRequests(RpcMethod target, const std::function<void(Message&)>& edit) {
-  return {.request = [=](RpcMethod& method, Bytes& payload) {
-    if (method == target) RewritePayload(payload, edit);
-  }};
-}
-
-template <class Message>
-Sabotage OnReplies(RpcMethod target, const std::function<void(Message&)>& edit) {
-  return {.reply = [=](RpcMethod method, RpcReply& reply) {
-    if (method == target && reply.ok()) RewritePayload(reply.payload, edit);
-  }};
-}
-
 Sabotage OnMutations(const std::function<void(kvrpcpb::Mutation&)>& edit) {
-  return OnRequests<kvrpcpb::PrewriteRequest>(StoreMethod::kKvPrewrite, [edit](kvrpcpb::PrewriteRequest& request) {
+  return EditRequests<kvrpcpb::PrewriteRequest>(StoreMethod::kKvPrewrite, [edit](kvrpcpb::PrewriteRequest& request) {
     for (kvrpcpb::Mutation& mutation : *request.mutable_mutations()) edit(mutation);
   });
 }
@@ -70,7 +49,7 @@ Sabotage OnHolds(const std::function<void(ServiceOrder&)>& edit) {
 }
 
 Sabotage OnChanges(const std::function<void(feedpb::Answer&)>& edit) {
-  return OnReplies<feedpb::ChangesResponse>(StoreMethod::kChanges, [edit](feedpb::ChangesResponse& response) {
+  return EditReplies<feedpb::ChangesResponse>(StoreMethod::kChanges, [edit](feedpb::ChangesResponse& response) {
     for (feedpb::Answer& answer : *response.mutable_answers()) edit(answer);
   });
 }
@@ -107,15 +86,15 @@ void AddTransactionalCases(std::vector<SidedCase>& cases) {
 void AddRawCases(std::vector<SidedCase>& cases) {
   using enum OperationKind;
   const auto swap_to = [](uint64_t number) {
-    return OnRequests<kvrpcpb::RawCASRequest>(StoreMethod::kRawCompareAndSwap, [number](kvrpcpb::RawCASRequest& swap) {
-      swap.set_value(MakeValue(number, 16));
-    });
+    return EditRequests<kvrpcpb::RawCASRequest>(
+        StoreMethod::kRawCompareAndSwap,
+        [number](kvrpcpb::RawCASRequest& swap) { swap.set_value(MakeValue(number, 16)); });
   };
   const SabotagedRun counter{.workload = "counter", .clients = 1, .keys = 1, .operations = 1};
   cases.push_back({Side::kMissing, counter, swap_to(0), "counter-out-of-bounds"});
   cases.push_back({Side::kExtra, counter, swap_to(99), "counter-out-of-bounds"});
   const auto on_scans = [](const std::function<void(kvrpcpb::RawScanResponse&)>& edit) {
-    return OnReplies<kvrpcpb::RawScanResponse>(StoreMethod::kRawScan, edit);
+    return EditReplies<kvrpcpb::RawScanResponse>(StoreMethod::kRawScan, edit);
   };
   const Sabotage no_rows = on_scans([](kvrpcpb::RawScanResponse& page) { page.clear_kvs(); });
   const Sabotage stray_row = on_scans([](kvrpcpb::RawScanResponse& page) {
@@ -125,7 +104,7 @@ void AddRawCases(std::vector<SidedCase>& cases) {
   cases.push_back({Side::kMissing, batch, no_rows, "nonlinearizable"});
   cases.push_back({Side::kExtra, batch, stray_row, "garbage-read"});
   const auto with_ttl = [](uint64_t from, uint64_t to) {
-    return OnRequests<kvrpcpb::RawBatchPutRequest>(StoreMethod::kRawBatchPut, [=](kvrpcpb::RawBatchPutRequest& put) {
+    return EditRequests<kvrpcpb::RawBatchPutRequest>(StoreMethod::kRawBatchPut, [=](kvrpcpb::RawBatchPutRequest& put) {
       std::replace(put.mutable_ttls()->begin(), put.mutable_ttls()->end(), from, to);
     });
   };
@@ -157,7 +136,7 @@ void AddJobCases(std::vector<SidedCase>& cases) {
 
 void AddAdministrativeCases(std::vector<SidedCase>& cases) {
   using enum OperationKind;
-  const Sabotage commits_all = OnRequests<kvrpcpb::PrewriteRequest>(StoreMethod::kKvPrewrite, [](auto& request) {
+  const Sabotage commits_all = EditRequests<kvrpcpb::PrewriteRequest>(StoreMethod::kKvPrewrite, [](auto& request) {
     request.set_primary_lock(request.mutations(0).key());
     request.clear_secondaries();
     request.set_use_async_commit(true);
@@ -185,7 +164,7 @@ void AddAdministrativeCases(std::vector<SidedCase>& cases) {
   cases.push_back(
       {Side::kExtra, {.workload = "upgrade", .kinds = {kInspect}, .operations = 1}, unasked, "wrong-cluster-version"});
   // Concatenated messages parse as one.
-  const Sabotage twice = OnReplies<coprocessor::Response>(
+  const Sabotage twice = EditReplies<coprocessor::Response>(
       StoreMethod::kCoprocessor, [](coprocessor::Response& rows) { rows.set_data(rows.data() + rows.data()); });
   cases.push_back({Side::kExtra, {.workload = "sql-types", .keys = 8}, twice, "wrong-computation"});
 }

@@ -16,6 +16,7 @@
 #include "api/proto/kvrpcpb.pb.h"
 #include "api/too_old.h"
 #include "api/traffic_api.h"
+#include "faults/negative/message_edits.h"
 #include "faults/negative/sabotaged_run.h"
 #include "workloads/values.h"
 
@@ -37,28 +38,6 @@ Sabotage RepeatFirstReply(RpcMethod target) {
     if (method != target || !reply.ok()) return;
     if (!first) first = reply.payload;
     reply.payload = *first;
-  }};
-}
-
-template <class Message>
-void EditMessage(Bytes& payload, const std::function<void(Message&)>& edit) {
-  Message message;
-  ORRERY_ASSERT(message.ParseFromString(payload));
-  edit(message);
-  payload = message.SerializeAsString();
-}
-
-template <class Message>
-Sabotage EditRequests(RpcMethod target, const std::function<void(Message&)>& edit) {
-  return {.request = [=](RpcMethod& method, Bytes& payload) {
-    if (method == target) EditMessage(payload, edit);
-  }};
-}
-
-template <class Message>
-Sabotage EditReplies(RpcMethod target, const std::function<void(Message&)>& edit) {
-  return {.reply = [=](RpcMethod method, RpcReply& reply) {
-    if (method == target && reply.ok()) EditMessage(reply.payload, edit);
   }};
 }
 
