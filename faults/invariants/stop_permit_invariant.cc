@@ -6,17 +6,16 @@
 #include <set>
 
 #include "faults/cluster/sim_cluster.h"
+#include "faults/state/serving_layers.h"
 #include "raft/region/store.h"
 #include "server/node/store_data.h"
-#include "server/node_layers.h"
 
 namespace orrery::faults {
 namespace {
 
 bool IsAbsent(sim::World& world, const StoreLife& life) {
   if (!world.IsUp(NodeIdOf(life.store))) return true;
-  Node* const node = world.NodeOf(NodeIdOf(life.store));
-  const std::optional<NodeLayers> layers = node == nullptr ? std::nullopt : LayersOf(*node);
+  const std::optional<NodeLayers> layers = ServingLayers(world, NodeIdOf(life.store));
   return layers && layers->data.store().parts().self != life;
 }
 

@@ -10,13 +10,13 @@
 
 #include "faults/cluster/sim_cluster.h"
 #include "faults/run/count_text.h"
+#include "faults/state/serving_layers.h"
 #include "faults/trace/key_text.h"
 #include "raft/kv/raw_value.h"
 #include "raft/region/peer.h"
 #include "raft/region/region_keys.h"
 #include "raft/region/store.h"
 #include "server/node/store_data.h"
-#include "server/node_layers.h"
 #include "sim/disk/sim_disk.h"
 #include "txn/mvcc/version_key.h"
 
@@ -97,8 +97,7 @@ std::vector<std::string> SyncedLossesOf(SimCluster& cluster) {
 std::string DifferingRowsOf(SimCluster& cluster) {
   std::map<std::pair<RegionId, LogIndex>, ReplicaRows> first;
   for (const StoreId id : cluster.stores()) {
-    Node* const node = cluster.world().NodeOf(NodeIdOf(id));
-    const std::optional<NodeLayers> layers = node == nullptr ? std::nullopt : LayersOf(*node);
+    const std::optional<NodeLayers> layers = ServingLayers(cluster.world(), NodeIdOf(id));
     if (!layers) continue;
     Store& store = layers->data.store();
     for (const auto& [region, peer] : store.peers()) {

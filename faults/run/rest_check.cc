@@ -10,6 +10,7 @@
 #include "client/feed/version_hold.h"
 #include "client/transaction.h"
 #include "client/txn/region_caller.h"
+#include "faults/state/serving_layers.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "server/node/store_services.h"
@@ -26,8 +27,7 @@ constexpr Duration kRestLookInterval = seconds(1);
 std::vector<LedRegion> AllLedRegions(SimCluster& cluster) {
   std::vector<LedRegion> all;
   for (const StoreId store : cluster.stores()) {
-    Node* const node = cluster.world().NodeOf(NodeIdOf(store));
-    const std::optional<NodeLayers> layers = node == nullptr ? std::nullopt : LayersOf(*node);
+    const std::optional<NodeLayers> layers = ServingLayers(cluster.world(), NodeIdOf(store));
     if (layers) std::ranges::copy(LedRegionsOf(*layers), std::back_inserter(all));
   }
   return all;
@@ -36,8 +36,7 @@ std::vector<LedRegion> AllLedRegions(SimCluster& cluster) {
 /// After a finalization that was not completed, only the prepared stores serve feeds. None can follow all keys then.
 bool IsPartlyPrepared(SimCluster& cluster) {
   const auto refuses_feeds = [&cluster](StoreId store) {
-    Node* const node = cluster.world().NodeOf(NodeIdOf(store));
-    const std::optional<NodeLayers> layers = node == nullptr ? std::nullopt : LayersOf(*node);
+    const std::optional<NodeLayers> layers = ServingLayers(cluster.world(), NodeIdOf(store));
     return layers && layers->services.gate().prepared_version() < kFeedClusterVersion;
   };
   return cluster.shape().mixed_releases && std::ranges::any_of(cluster.stores(), refuses_feeds);

@@ -9,9 +9,9 @@
 #include "api/cluster_api.h"
 #include "api/keys.h"
 #include "faults/cluster/sim_cluster.h"
+#include "faults/state/serving_layers.h"
 #include "pd/service/pd_leader.h"
 #include "server/node/store_data.h"
-#include "server/node_layers.h"
 
 namespace orrery {
 namespace {
@@ -20,8 +20,7 @@ constexpr Duration kLookInterval = milliseconds(200);
 constexpr size_t kKeysPerSplit = 64;
 
 StoreData* DataOf(Cluster& cluster, uint64_t store) {
-  Node* const node = cluster.world().NodeOf(NodeIdOf(StoreId(store)));
-  const std::optional<NodeLayers> layers = node == nullptr ? std::nullopt : LayersOf(*node);
+  const std::optional<NodeLayers> layers = faults::ServingLayers(cluster.world(), NodeIdOf(StoreId(store)));
   return layers ? &layers->data : nullptr;
 }
 
