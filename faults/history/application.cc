@@ -97,8 +97,9 @@ Status HistoryApplication::WriteEtcdKey(ClientHost& host, const Bytes& value) {
   ORRERY_RETURN_IF_ERROR(backup::ImportEtcdKeys(cluster, {{Bytes(Lineage::kHead), value}}));
   etcdcallpb::Call call;
   call.mutable_range()->set_key(Bytes(Lineage::kHead));
-  ORRERY_ASSIGN_OR_RETURN(const Bytes answer,
-                          host.pd().Ask(ClusterMethod::kEtcd, call.SerializeAsString(), cluster.Soon()));
+  ORRERY_ASSIGN_OR_RETURN(
+      const Bytes answer,
+      host.pd().Ask({ClusterMethod::kEtcd, call.SerializeAsString(), MethodEffect::kRead}, cluster.Soon()));
   ORRERY_ASSIGN_OR_RETURN(const auto reply, ParseClusterMessage<etcdcallpb::Reply>(answer));
   for (const etcdserverpb::KeyValue& pair : reply.range().kvs()) {
     const Bytes& first = revisions_.try_emplace(pair.mod_revision(), pair.value()).first->second;

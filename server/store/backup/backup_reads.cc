@@ -7,7 +7,7 @@
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/future.h"
-#include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/runtime.h"
 #include "server/store/backup/backup_service.h"
 #include "server/store/backup/pages.h"
@@ -94,7 +94,8 @@ Status BackupService::ExportRaw(const backuppb::ExportRequest& request, Deadline
 }
 
 Result<RawPin> BackupService::ReadPresent(const kvrpcpb::Context& context, Deadline deadline) {
-  while (true) {
+  Peer* now = nullptr;
+  ORRERY_RETURN_IF_ERROR(Retry(parts_.runtime, Backoff::Every(kDrainPoll), deadline, [&]() -> NextTry {
     ORRERY_ASSIGN_OR_RETURN(Peer* const peer, FindAddressed(parts_.store, context));
     if (peer->frozen()) return peer->NotLeader();  // Its lease does not cover keys that may have been merged away.
     Promise<bool> promise;
@@ -103,20 +104,17 @@ Result<RawPin> BackupService::ReadPresent(const kvrpcpb::Context& context, Deadl
       status.ok() ? promise.Set(true) : promise.Set(std::move(status));
     });
     ORRERY_RETURN_IF_ERROR(confirmed.Get(deadline).status());
-    ORRERY_ASSIGN_OR_RETURN(Peer* const now, FindAddressed(parts_.store, context));
+    ORRERY_ASSIGN_OR_RETURN(now, FindAddressed(parts_.store, context));
     if (!now->is_leader() || now->frozen()) return now->NotLeader();
     // Otherwise the machine is ahead of its rows.
-    if (now->settled()) {
-      const auto& machine = now->machine_as<DataMachine>();
-      return RawPin{.snapshot = now->Snapshot(),
-                    .term = now->term(),
-                    .row_writes = machine.row_writes(),
-                    .now_ms = std::max(machine.memory().clock_ms(), parts_.time.ms())};
-    }
-    if (deadline.PassedAt(parts_.runtime.clock.Now()))
-      return Status(StatusCode::kBusy, "the region is still applying log entries");
-    parts_.runtime.scheduler.SleepFor(kDrainPoll);
-  }
+    return now->settled() ? Status::Ok()
+                          : NextTry::Later({StatusCode::kBusy, "the region is still applying log entries"});
+  }));
+  const auto& machine = now->machine_as<DataMachine>();
+  return RawPin{.snapshot = now->Snapshot(),
+                .term = now->term(),
+                .row_writes = machine.row_writes(),
+                .now_ms = std::max(machine.memory().clock_ms(), parts_.time.ms())};
 }
 
 /// The pause only makes it likely that the confirmation succeeds. Nothing relies on it.
@@ -139,12 +137,12 @@ Status BackupService::Pin(const backuppb::PinRequest& request, Deadline deadline
                                      milliseconds(5));
   const Instant pause_ends = parts_.runtime.clock.Now() + pause_length.Get();
   const Deadline drained_by = deadline.Earlier(Deadline::At(pause_ends));
-  while (!writes->idle()) {
-    ORRERY_PROBE(parts_.runtime.probes, "server.backup.drains");
-    if (drained_by.PassedAt(parts_.runtime.clock.Now())) return CutFailed("writes in progress did not finish in time");
-    parts_.runtime.scheduler.SleepFor(kDrainPoll);
+  ORRERY_RETURN_IF_ERROR(Retry(parts_.runtime, Backoff::Every(kDrainPoll), drained_by, [&]() -> NextTry {
     ORRERY_ASSIGN_OR_RETURN(writes, parts_.raw.Find(region));
-  }
+    if (writes->idle()) return Status::Ok();
+    ORRERY_PROBE(parts_.runtime.probes, "server.backup.drains");
+    return NextTry::Later(CutFailed("writes in progress did not finish in time"));
+  }));
   ORRERY_ASSIGN_OR_RETURN(RawPin pin, ReadPresent(request.context(), drained_by));
   if (pins_.WasReleased(request.cut())) return CutFailed("the backup's consistent cut was abandoned");
   uint64_t id = pins_.FindOf(request.cut(), pin.snapshot.region());  // By a copy of this request.
