@@ -92,7 +92,7 @@ enum class ClusterMethod : uint16_t {
   kMerge = 167,          ///< MergeRequest -> MergeResponse.
   kCompact = 168,        ///< CompactRequest -> CompactResponse.
   kLogLevel = 169,       ///< LogLevelRequest -> empty.
-  kMaintenance = 170,    ///< MaintenanceRequest -> empty, once the change is durable.
+  kMaintenance = 170,    ///< MaintenanceRequest -> empty, once the store has durably entered or left maintenance.
   kForward = 171,        ///< ForwardRequest -> ForwardResponse.
   kHistory = 172,        ///< Empty -> History.
   kStateHash = 173,      ///< StateHashRequest -> StateHashResponse.

@@ -44,7 +44,7 @@ class RegionIndex {
     friend bool operator==(const Entry&, const Entry&) = default;
   };
 
-  /// The replicas of one store that have the same Shape. Never empty.
+  /// The replicas of one store that look alike to the planner, because they have the same Shape. Never empty.
   struct Group {
     std::vector<Entry> entries;      ///< Sorted by region id.
     uint64_t lightest = UINT64_MAX;  ///< The smallest weight in `entries`.

@@ -60,7 +60,8 @@ class Copier {
   /// sorted keys `borders`.
   Status Copy(RowSource& source, const KeySpan& range, const std::vector<Bytes>& borders);
   Status Save();
-  /// Writes the finished manifest, with Manifest::saved_ms set to `saved_ms`. Requires: the whole scope is copied.
+  /// Writes the finished manifest, with the cluster's time by which all rows were read, in milliseconds since 1970, or
+  /// 0 if that is unknown. Requires: the whole scope is copied.
   Result<Manifest> Finish(uint64_t saved_ms = 0);
 
  private:

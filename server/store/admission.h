@@ -28,7 +28,7 @@ class Admission {
   /// long.
   static constexpr Duration kStuckAfter = milliseconds(500);
 
-  /// The share of the write window that one write occupies.
+  /// What one admitted write counts against the limit on bytes in progress: its size plus a fixed overhead.
   struct Charge {
     int64_t period = 0;  ///< The write's arrival time, in units of kStuckAfter.
     RegionId region;

@@ -16,7 +16,7 @@ struct Resumption {
   uint64_t salt = 0;
   uint64_t generation = 1;  ///< The generation of the writer's first segment. It is greater than all of `files`.
   uint64_t sequence = 1;    ///< The number of the writer's first group.
-  Bytes payload = {};       ///< The records with which the first group starts.
+  Bytes payload = {};       ///< The records of the last intact group, which the first group repeats; may be empty.
   /// The generations of the segment files on disk, ascending. None is reused before Writer::Release frees it.
   std::vector<uint64_t> files = {};
 };

@@ -53,7 +53,7 @@ class RocksJournal final : public RocksLog {
   bool HoldsAgedEntries(RegionId region) const;
   /// Returns the value of a deferred row, or null for any other row. The pointer is valid until the next write.
   const Bytes* FindDeferred(ColumnFamily family, ByteView key) const;
-  /// Marks a maintenance round, which occurs every twelfth of EngineOptions::reclaim_after.
+  /// Notes the journal's end, to measure the age of entries. Call it every twelfth of EngineOptions::reclaim_after.
   void NoteRound();
 
   /// Like Engine::ReadEntries, for the entries that only the journal holds. If the entry `begin` is not one of them, it

@@ -54,7 +54,7 @@ class ReplicaRemovals {
   void Remove(RegionId region, const Tombstone& tombstone);
   /// Records in memory the tombstone that the target of a merge has written for `source`.
   void NoteMerged(RegionId source) { tombstones_[source] = Tombstone{.peer = Tombstone::kMerged}; }
-  /// Deletes the rows of the tombstone's range. Requires: the tombstone is durable, or will be before a helper begins.
+  /// Queues a fiber that deletes the rows of the tombstone's range. Requires: the tombstone is durable by its start.
   void ClearRows(RegionId region, const Tombstone& tombstone);
 
  private:

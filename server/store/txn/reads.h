@@ -15,7 +15,8 @@ class RpcClient;
 /// TxnService; the constructor's arguments must outlive it. All functions suspend, unless they say otherwise.
 class TxnReads {
  public:
-  /// TxnService::Parts describes the arguments.
+  /// `given` rejects timestamps that PD has not issued. With `rpc`, which may be null, followers answer reads too.
+  /// `read_bytes_max` limits the total size of the reads in progress.
   TxnReads(Runtime& runtime, Store& store, txn::Leaders& leaders, txn::GivenTimestamps& given, Traffic& traffic,
            RpcClient* rpc, size_t read_bytes_max);
 
