@@ -346,14 +346,15 @@ Result<Timestamp> TransactionClient::Now(Deadline deadline) {
 
 Result<Timestamp> TransactionClient::Settle(Timestamp start, const Bytes& key, Deadline deadline) {
   Timestamp commit;
-  ORRERY_RETURN_IF_ERROR(regions_.Retry(deadline, [&]() -> NextTry {
+  const auto attempt = [&]() -> NextTry {
     ORRERY_ASSIGN_OR_RETURN(const auto found, SettleKey(regions_, start, key, deadline));
     commit = Timestamp(found.commit_ts());
     if (found.locks().empty()) return Status::Ok();
     const Status resolved = resolver_.ForceResolve({found.locks(0)}, deadline);
     if (resolved.code() != StatusCode::kBusy) ORRERY_RETURN_IF_ERROR(resolved);
     return NextTry::Later(DeadlinePassed(resolved));
-  }));
+  };
+  ORRERY_RETURN_IF_ERROR(regions_.Retry(deadline, attempt));
   return commit;
 }
 

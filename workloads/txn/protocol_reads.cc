@@ -111,14 +111,15 @@ Result<ProtocolClient::Rows> ProtocolClient::Read(const std::vector<Bytes>& keys
   ORRERY_ASSERT(std::is_sorted(keys.begin(), keys.end()));
   KnownLocks known;
   Rows rows;
-  ORRERY_RETURN_IF_ERROR(regions_.Retry(deadline_, [&]() -> NextTry {
+  const auto attempt = [&]() -> NextTry {
     Reading reading{.keys = keys, .at = at, .how = how, .known = known};
     const auto ask = [&](const Route& route, std::span<const Bytes> piece) { return ReadPiece(reading, route, piece); };
     ORRERY_RETURN_IF_ERROR(regions_.ForEachRegion(keys, ask, deadline_, keyspace_));
     if (!reading.locks.empty()) return AwaitLocks(resolver_.ClearForRead(reading.locks, at, known, deadline_));
     rows = std::move(reading.rows);
     return Status::Ok();
-  }));
+  };
+  ORRERY_RETURN_IF_ERROR(regions_.Retry(deadline_, attempt));
   return rows;
 }
 

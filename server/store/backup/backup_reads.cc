@@ -95,7 +95,7 @@ Status BackupService::ExportRaw(const backuppb::ExportRequest& request, Deadline
 
 Result<RawPin> BackupService::ReadPresent(const kvrpcpb::Context& context, Deadline deadline) {
   Peer* now = nullptr;
-  ORRERY_RETURN_IF_ERROR(Retry(parts_.runtime, Backoff::Every(kDrainPoll), deadline, [&]() -> NextTry {
+  const auto attempt = [&]() -> NextTry {
     ORRERY_ASSIGN_OR_RETURN(Peer* const peer, FindAddressed(parts_.store, context));
     if (peer->frozen()) return peer->NotLeader();  // Its lease does not cover keys that may have been merged away.
     Promise<bool> promise;
@@ -109,7 +109,8 @@ Result<RawPin> BackupService::ReadPresent(const kvrpcpb::Context& context, Deadl
     // Otherwise the machine is ahead of its rows.
     return now->settled() ? Status::Ok()
                           : NextTry::Later({StatusCode::kBusy, "the region is still applying log entries"});
-  }));
+  };
+  ORRERY_RETURN_IF_ERROR(Retry(parts_.runtime, Backoff::Every(kDrainPoll), deadline, attempt));
   const auto& machine = now->machine_as<DataMachine>();
   return RawPin{.snapshot = now->Snapshot(),
                 .term = now->term(),
