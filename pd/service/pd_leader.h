@@ -155,8 +155,8 @@ class PdLeader final : public LeadershipListener {
   /// Decides and proposes until nobody else decided in between. Decisions take turns, so a repeated request adds
   /// nothing to a slow log: it waits for the first, and then finds its work done.
   Status Decide(const Decision& decision, Basis basis = Basis::kConfirmedState);
-  /// Ok if no successor had begun when it was called, so the state read before was current; else kNotLeader. Suspends
-  /// unless the leader holds its lease.
+  /// Ok if no successor had begun when it was called, so the state read before was current; else kNotLeader. kBusy:
+  /// too many reads are waiting. Suspends unless the leader holds its lease.
   Status ConfirmLeadership() const;
   /// For Decide alone.
   Status Propose(const PdCommand& command);
