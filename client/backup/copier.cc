@@ -64,17 +64,28 @@ Result<Manifest> FindParent(Repository& repository, const std::vector<BackupName
                                            " holds none of this data: take a full backup first");
 }
 
+/// Whether the error is about a backup's objects, and not about the way to them.
+bool ShowsUnusableBackup(StatusCode code) {
+  return code == StatusCode::kCorruption || code == StatusCode::kNotFound || code == StatusCode::kTooLarge ||
+         code == StatusCode::kVersionMismatch;
+}
+
 /// Blocks.
-std::optional<Manifest> FindResumable(Repository& repository, const std::vector<BackupName>& names,
-                                      const Manifest& wanted) {
+Result<std::optional<Manifest>> FindResumable(Repository& repository, const std::vector<BackupName>& names,
+                                              const Manifest& wanted) {
+  if (std::ranges::all_of(names, &BackupName::finished)) return std::optional<Manifest>();
   for (auto name = names.rbegin(); name != names.rend(); ++name) {
     Result<Manifest> draft = repository.Load(*name);
-    if (!draft.ok() || !HasSameSource(*draft, wanted) || draft->history != wanted.history) continue;
-    const bool fits = !name->finished && draft->parent == wanted.parent && draft->raw_per_key == wanted.raw_per_key &&
-                      repository.CheckPresent(*draft).ok();
-    return fits ? std::optional(*std::move(draft)) : std::nullopt;
+    if (ShowsUnusableBackup(draft.code())) continue;
+    ORRERY_RETURN_IF_ERROR(draft.status());
+    if (!HasSameSource(*draft, wanted) || draft->history != wanted.history) continue;
+    if (name->finished || draft->parent != wanted.parent || draft->raw_per_key != wanted.raw_per_key) break;
+    const Status present = repository.CheckPresent(*draft);
+    if (ShowsUnusableBackup(present.code())) break;
+    ORRERY_RETURN_IF_ERROR(present);
+    return std::optional(*std::move(draft));
   }
-  return std::nullopt;
+  return std::optional<Manifest>();
 }
 
 /// Stores `rows`, as a layer on `base` if that is worth it. Blocks.
@@ -107,7 +118,9 @@ Result<std::unique_ptr<Copier>> Copier::Open(Runtime& runtime, Repository& repos
   wanted.parent = parent.id;
   if (!parent.id.empty()) ORRERY_RETURN_IF_ERROR(OffLoop(runtime, [&] { return repository.CheckPresent(parent); }));
   std::optional<Manifest> resumable;
-  if (!choice.restart) resumable = OffLoop(runtime, [&] { return FindResumable(repository, names, wanted); });
+  if (!choice.restart) {
+    ORRERY_ASSIGN_OR_RETURN(resumable, OffLoop(runtime, [&] { return FindResumable(repository, names, wanted); }));
+  }
   if (resumable) {
     ORRERY_PROBE(runtime.probes, "backup.resumed");
     return std::make_unique<Copier>(runtime, repository, options, *std::move(resumable), std::move(parent));

@@ -15,7 +15,8 @@ using encryption::Key;
 using encryption::kKeyRecordName;
 
 constexpr std::string_view kObjectMagic = "ORRERYO1";
-constexpr size_t kProbedBytesMax = size_t{64} << 20;
+/// More than any manifest has.
+constexpr size_t kProbedBytesMax = size_t{2} << 30;
 constexpr size_t kAddedBytes = kObjectMagic.size() + Key::kSealBytes;
 
 /// A digest in a name would confirm a guess of the content. Encrypts or decrypts each run of 32 hexadecimal digits.
@@ -120,13 +121,22 @@ class EncryptedStore final : public ObjectStore {
 
 /// Of a location without a key record. kCorruption if its oldest backup is encrypted.
 Result<bool> HasPlainBackups(ObjectStore& store) {
+  Status unreadable;
   for (const char* const folder : {"manifests", "unfinished"}) {
     ORRERY_ASSIGN_OR_RETURN(const std::vector<ObjectInfo> objects, store.List(folder));
-    if (objects.empty()) continue;
-    if (!store.Get(objects.front().name, kProbedBytesMax).value_or("").starts_with(kObjectMagic)) return true;
-    return Status(StatusCode::kCorruption, fmt::format("{} is encrypted, but the file {} with its key is missing",
-                                                       store.Describe(), kKeyRecordName));
+    for (const ObjectInfo& object : objects) {
+      const Result<Bytes> content = store.Get(object.name, kProbedBytesMax);
+      if (content.code() == StatusCode::kNotFound) continue;  // It was removed after the listing.
+      if (!content.ok()) {
+        if (unreadable.ok()) unreadable = content.status();
+        continue;
+      }
+      if (!content->starts_with(kObjectMagic)) return true;
+      return Status(StatusCode::kCorruption, fmt::format("{} is encrypted, but the file {} with its key is missing",
+                                                         store.Describe(), kKeyRecordName));
+    }
   }
+  ORRERY_RETURN_IF_ERROR(unreadable);
   return false;
 }
 

@@ -84,9 +84,9 @@ const StoreOverview* IdChoice::Find(StoreId store) const {
 bool IdChoice::IsRunning(StoreId store) {
   const StoreOverview* const known = Find(store);
   if (known == nullptr) return false;
-  // A store that is being drained has that condition whether it runs or not.
+  // A store that is being drained has that condition whether it runs or not. A refusal shows that it does.
   return known->condition() == StoreCondition::kUp ||
-         Caller(line_.runtime, line_.rpc).CallOnce(store, {KvMethod::kIdentify}, Soon()).ok();
+         Caller(line_.runtime, line_.rpc).CallOnce(store, {KvMethod::kIdentify}, Soon()).answered;
 }
 
 StoreId IdChoice::OwnerOfAddress() const {
