@@ -69,13 +69,15 @@ TEST_CASE("Nested requests: two stores that are full of follower reads give each
     const Bytes keys[] = {"a", "z"};
     const RegionId regions[] = {RegionOf(scene.pd, keys[0], deadline).region.id,
                                 RegionOf(scene.pd, keys[1], deadline).region.id};
-    const StoreId leaders[] = {StoreId(1), StoreId(2)};
-    for (const int i : {0, 1}) {
-      while (RegionOf(scene.pd, keys[i], deadline).leader != leaders[i]) {
-        const RegionWish wish{.kind = RegionWish::Kind::kTransfer, .region = regions[i], .to = leaders[i]};
-        scene.pd.ChangeRegion(wish, deadline).IgnoreError();  // It may be under way.
-        scene.runtime.scheduler.SleepFor(milliseconds(200));
-      }
+    // The placement driver moves leaders, too, so it is given time to come to rest.
+    StoreId leaders[2];
+    while (true) {
+      scene.runtime.scheduler.SleepFor(seconds(5));
+      for (const int i : {0, 1}) leaders[i] = RegionOf(scene.pd, keys[i], deadline).leader;
+      if (leaders[0] != leaders[1]) break;
+      const StoreId other(leaders[1].value() % 3 + 1);
+      const RegionWish wish{.kind = RegionWish::Kind::kTransfer, .region = regions[1], .to = other};
+      scene.pd.ChangeRegion(wish, deadline).IgnoreError();  // One may be under way.
     }
     kvrpcpb::GetRequest get;
     get.mutable_context()->set_replica_read(true);
