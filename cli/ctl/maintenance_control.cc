@@ -103,20 +103,19 @@ Result<std::string> CompactStore(Session& session, StoreId store, bool wait, nlo
   clusterpb::CompactResponse state;
   request.set_start(true);
   // Each step that the store reports extends the time, so the attempt keeps the deadline itself.
-  ORRERY_RETURN_IF_ERROR(
-      Retry(session.runtime, Backoff::Every(kCompactionPollInterval), Deadline::Never(), [&]() -> NextTry {
-        const RpcReply reply = CallStore(session, store, ClusterMethod::kCompact, request.SerializeAsString());
-        request.set_start(false);
-        ORRERY_RETURN_IF_ERROR(reply.status);
-        ORRERY_ASSIGN_OR_RETURN(state, ParseClusterMessage<clusterpb::CompactResponse>(reply.payload));
-        row["running"] = state.running();
-        if (!state.running() || !wait) return Status::Ok();
-        if (std::exchange(steps, state.steps()) != state.steps()) until = next_step();
-        const Status late(StatusCode::kTimeout,
-                          "the compaction continues, and the store logs its end; --timeout waits longer");
-        return until.PassedAt(session.runtime.scheduler.now() + 2 * kCompactionPollInterval) ? late
-                                                                                             : NextTry::Later(late);
-      }));
+  const auto poll = [&]() -> NextTry {
+    const RpcReply reply = CallStore(session, store, ClusterMethod::kCompact, request.SerializeAsString());
+    request.set_start(false);
+    ORRERY_RETURN_IF_ERROR(reply.status);
+    ORRERY_ASSIGN_OR_RETURN(state, ParseClusterMessage<clusterpb::CompactResponse>(reply.payload));
+    row["running"] = state.running();
+    if (!state.running() || !wait) return Status::Ok();
+    if (std::exchange(steps, state.steps()) != state.steps()) until = next_step();
+    const Status late(StatusCode::kTimeout,
+                      "the compaction continues, and the store logs its end; --timeout waits longer");
+    return until.PassedAt(session.runtime.scheduler.now() + 2 * kCompactionPollInterval) ? late : NextTry::Later(late);
+  };
+  ORRERY_RETURN_IF_ERROR(Retry(session.runtime, Backoff::Every(kCompactionPollInterval), Deadline::Never(), poll));
   if (state.running()) return std::string("started");
   if (!state.failure().empty()) return Status(StatusCode::kIoError, state.failure());
   row["bytes_before"] = state.bytes_before();
