@@ -183,6 +183,8 @@ RpcReply AdminService::TransferLeader(const RpcContext&, ByteView bytes) {
   if (!peer.ok()) return peer.status();
   for (const Member& member : MembersOf(peer.value()->conf())) {
     if (member.store != request.value().to_store) continue;
+    // The repetition of a request whose answer was lost arrives at the new leader.
+    if (member.peer == peer.value()->id() && peer.value()->is_leader()) return Bytes();
     const Status begun = peer.value()->TransferLeader(member.peer);
     return begun.ok() ? RpcReply(Bytes()) : ErrorReply(store_, region, begun);
   }

@@ -179,7 +179,7 @@ class Patience(Cluster):
     def test_one_hanging_store_delays_nobody(self):
         self.boot()
         self.put("k", "v")
-        run("ctl", "transfer", "-c", self.config, "--store", 2)  # Refused if it leads already.
+        run("ctl", "transfer", "-c", self.config, "--store", 2)
         self.await_true(lambda: re.search(r"^2 .* yes ", self.ok("ctl", "members", "-c", self.config), re.M),
                         "store 2 does not lead")
         self.children[1].send_signal(signal.SIGSTOP)  # The first that is listed.
