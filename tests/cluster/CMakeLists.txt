@@ -44,3 +44,8 @@ orrery_test(orrery_interleavings_test
 orrery_test(orrery_redis_allocations_test
   SOURCES redis_allocations_test.cc redis_spread_test.cc write_budgets_test.cc
   LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_cluster_fixture)
+# It observes private members, as faults/state does.
+orrery_test(orrery_lost_answers_test ALONE
+  SOURCES methods/lost_answers_test.cc methods/method_samples.cc methods/method_scene.cc methods/store_state.cc
+  LIBRARIES orrery_sim_rocks_hooks orrery_cluster_fixture)
+target_compile_options(orrery_lost_answers_test PRIVATE -fno-access-control)
