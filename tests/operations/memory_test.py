@@ -126,7 +126,9 @@ class Memory(ClusterCase):
         scans = together(8, lambda _: self.grpc("RawScan", context + field(3, 1000))[:1000])
         self.check("gRPC scans")
         for scan in scans:
-            self.assertIn(b"limits.memory_bytes", scan)
+            self.assertRegex(scan, rb"limits\.memory_bytes|too large for one request, and has changed")
+        # The scans have made the store split the region.
+        context = field(1, field(1, cluster.ctl("region", "show", "--key", "big0")["id"]))
         self.assertGreater(len(self.grpc("RawScan", context + field(2, b"big") + field(3, 2))), 16 * MIB)
         self.check("all")
 
