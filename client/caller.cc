@@ -73,7 +73,9 @@ Status SendOutcome::Verdict() const {
   // An earlier attempt may have had space, reached a newer release, or be the very reason for this refusal.
   const bool hides_effect =
       code == StatusCode::kNoSpace || code == StatusCode::kVersionMismatch || effect != MethodEffect::kIdempotent;
-  return maybe_applied && hides_effect ? UnknownOutcome(status) : status;
+  if (!maybe_applied || !hides_effect || code == StatusCode::kUnknownOutcome) return status;
+  return {StatusCode::kUnknownOutcome,
+          "an attempt whose answer was lost may have succeeded; the next one got " + status.ToString()};
 }
 
 void PendingCall::Finish::Trace(const RpcReply& reply) const {

@@ -24,6 +24,7 @@
 #include "cli/ctl/upgrade_control.h"
 #include "client/state_hashes.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/change_scope.h"
 #include "server/store_config.h"
 
 namespace orrery::cli {
@@ -173,8 +174,9 @@ Status ChangeMembers(Session& session, AdminClient& admin, const MemberWish& wis
   if (wish.coming) add.push_back(*wish.coming);
   if (wish.leaving) remove.push_back(*wish.leaving);
   session.store_tracker.Cancel();  // A new member must answer at the given address, not at one that the cluster knows.
+  ChangeScope change;
   ORRERY_RETURN_IF_ERROR(admin.ChangeMembers(std::move(add), std::move(remove), deadline));
-  return PrintMembers(session, admin, session.json, deadline);
+  return change.Conclude(PrintMembers(session, admin, session.json, deadline));
 }
 
 namespace {

@@ -11,6 +11,7 @@
 #include "client/admin_client.h"
 #include "client/inspect.h"
 #include "client/kv_client.h"
+#include "runtime/fiber/change_scope.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "server/store_config.h"
@@ -76,7 +77,8 @@ Status TransferDriver(const PdSession& session) {
   constexpr Duration kTransferPoll = milliseconds(200);
   const StoreId to(session.arguments.store);
   Runtime& runtime = session.session.runtime;
-  return WithDriver(session, [&](AdminClient& driver) -> Status {
+  ChangeScope transfers;
+  return transfers.Conclude(WithDriver(session, [&](AdminClient& driver) -> Status {
     while (true) {
       ORRERY_ASSIGN_OR_RETURN(const MembersResponse now, driver.Members(session.until()));
       if (now.leader_store == to) return PrintMembers(session.session, driver, session.json(), session.until());
@@ -87,7 +89,7 @@ Status TransferDriver(const PdSession& session) {
       ORRERY_RETURN_IF_ERROR(driver.TransferLeader(to, session.until()));
       runtime.scheduler.SleepFor(kTransferPoll);
     }
-  });
+  }));
 }
 
 /// A member of the cluster as people see it.

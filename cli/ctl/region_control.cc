@@ -13,6 +13,7 @@
 #include "cli/ctl/current_regions.h"
 #include "cli/ctl/placement_control.h"
 #include "runtime/base/hex.h"
+#include "runtime/fiber/change_scope.h"
 #include "runtime/fiber/retry.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
@@ -164,7 +165,15 @@ Status Order(const PdSession& session, RegionWish wish) {
   wish.region = RegionId(session.arguments.region);
   wish.from = StoreId(session.arguments.from);
   wish.to = StoreId(session.arguments.to);
-  ORRERY_ASSIGN_OR_RETURN(const uint64_t id, session.Ask<uint64_t>(PdMethod::kChangeRegion, EncodePd(wish)));
+  std::optional<MethodEffect> effect;
+  if (wish.kind == RegionWish::Kind::kSplit && wish.keys.empty()) {
+    // A repetition would halve the region again. The only attempt must go to the leader, which this read finds.
+    effect = MethodEffect::kAtMostOnce;
+    ORRERY_RETURN_IF_ERROR(session.Ask<OperatorList>(PdAdminMethod::kOperators).status());
+  }
+  ORRERY_ASSIGN_OR_RETURN(const Bytes answer,
+                          session.pd.Ask({PdMethod::kChangeRegion, EncodePd(wish), effect}, session.until()));
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t id, DecodePd<uint64_t>(answer));
   const bool done = id == 0 || !session.arguments.no_wait;
   if (id != 0 && done) ORRERY_RETURN_IF_ERROR(AwaitOperator(session, id));
   if (session.json()) {
@@ -238,7 +247,7 @@ Result<uint64_t> SplitAt(const PdSession& session, const Bytes& row) {
   ORRERY_ASSIGN_OR_RETURN(const uint64_t id, session.pd.GetIds(1, deadline));
   const Status split = session.session.admin.Split(row, RegionId(id), deadline);
   if (split.ok()) return id;
-  if (split.code() != StatusCode::kInvalidArgument) return split;
+  if (split.code() != StatusCode::kInvalidArgument && split.code() != StatusCode::kUnknownOutcome) return split;
   const Result<RegionMap<Region>> regions =
       ListCurrentRegions(session.session.runtime, session.pd, session.session.admin.rpc(), deadline);
   const Region* before = regions.ok() ? regions->FindBefore(row) : nullptr;
@@ -254,8 +263,9 @@ Status SplitRegion(const PdSession& session) {
   }
   if (rows.empty()) return Status(StatusCode::kInvalidArgument, "specify what to split: --key, --region, or both");
   ORRERY_RETURN_IF_ERROR(CheckBorders(session, rows));
+  ChangeScope splits;
   for (const Bytes& row : rows) {
-    ORRERY_ASSIGN_OR_RETURN(const uint64_t id, SplitAt(session, row));
+    ORRERY_ASSIGN_OR_RETURN(const uint64_t id, splits.Conclude(SplitAt(session, row)));
     if (session.json()) {
       Print("{}\n", DumpJson({{"region", id}, {"end_key", Hex(row)}}));
     } else {

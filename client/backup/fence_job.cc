@@ -4,6 +4,7 @@
 
 #include "api/pd/pd_admin_api.h"
 #include "client/pd_client.h"
+#include "runtime/fiber/change_scope.h"
 #include "runtime/fiber/scheduler.h"
 
 namespace orrery::backup {
@@ -49,8 +50,11 @@ Status FenceJob::BeginFilling(Timestamp after, bool advances_time) {
 }
 
 Status FenceJob::Complete() {
-  ORRERY_RETURN_IF_ERROR(Advance(FencePhase::kComplete));
-  return Advance(FencePhase::kOpen);
+  ChangeScope steps;
+  Status status = Advance(FencePhase::kComplete);
+  if (status.ok()) status = Advance(FencePhase::kOpen);
+  // The rows may be visible after a timeout. Other errors tell what has become of the job.
+  return IsRetryable(status.code()) ? steps.Conclude(status) : status;
 }
 
 Status FenceJob::Abort() {
