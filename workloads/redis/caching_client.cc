@@ -248,7 +248,14 @@ Status CachingClient::WriteWhileBusy(const Requests& writes) {
   const Bytes key = prefix_ + "locked";
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<Transaction> holder,
                           access_.client.transactions->Begin({.pessimistic = true}, access_.deadline));
-  ORRERY_RETURN_IF_ERROR(holder->LockKeys({RedisPlace(0, key)}, access_.deadline));
+  const Status locked = holder->LockKeys({RedisPlace(0, key)}, access_.deadline);
+  if (locked.code() == StatusCode::kConflict) {
+    // Faults can hold the request up until the transaction is older than the retention. Nothing else explains it.
+    ORRERY_ASSIGN_OR_RETURN(const Timestamp now, access_.client.transactions->Now(access_.deadline));
+    const Duration age = milliseconds(PhysicalMs(now) - PhysicalMs(holder->start()));
+    if (age >= access_.client.retention) return DeadlinePassed(locked);
+  }
+  ORRERY_RETURN_IF_ERROR(locked);
   ORRERY_RETURN_IF_ERROR(Send({Request{.words = {"SET", key, "1"}}}, true, access_.deadline));
   ORRERY_RETURN_IF_ERROR(WriteElsewhere(writes));
   ORRERY_RETURN_IF_ERROR(Compare());
