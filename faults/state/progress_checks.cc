@@ -39,8 +39,8 @@ void CheckRegionsSafePoints(const Inspection& at) {
     const std::shared_ptr<const txn::Led> led = known.led.lock();
     if (led == nullptr || led->leadership == nullptr || !HoldsTransactions(led->leadership->region())) continue;
     at.rules.About(at.store, region);
-    at.rules.Follows("safe-point", led->points().safe.value(), at.cluster.logged.safe_point, at.world.Now(),
-                     known.safe_point);
+    at.rules.Follows("safe-point", led->points().safe.value(), at.cluster.logged.AdoptableSafePoint().value(),
+                     at.world.Now(), known.safe_point);
   }
 }
 
