@@ -10,7 +10,6 @@
 
 #include "cli/common/output.h"
 #include "cli/kv/record_pass.h"
-#include "client/caller.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 
@@ -80,8 +79,8 @@ Status PutInParts(const PutRecords& put, std::span<const Record> records, const 
   while (status.code() == StatusCode::kUnknownOutcome && !until.PassedAt(clock.Now())) status = put(records, until);
   if (status.ok()) return status;
   if (records.size() == 1 || until.PassedAt(clock.Now())) {
-    status =
-        SendOutcome{.effect = MethodEffect::kRepeatMayFail, .status = status, .maybe_applied = maybe_written}.Verdict();
+    // What refuses this attempt says nothing about an earlier one.
+    if (maybe_written) status = Status(StatusCode::kUnknownOutcome, std::string(status.message()));
     const std::string others = records.size() > 1 ? fmt::format(" and {} more", records.size() - 1) : "";
     return status.Wrap("key " + Printable(records.front().key) + others);
   }

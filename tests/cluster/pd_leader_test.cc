@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "runtime/fiber/change_scope.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
@@ -255,7 +256,8 @@ TEST_CASE("PdLeader: no error denies a change that the log has taken") {
           driver.confirmation = Status(StatusCode::kTimeout, "no quorum answers");
           if (is_deposed && driver.leader.leads()) driver.leader.OnLeadershipEnds(kPdRegion);
         };
-        const Status answer = change.second(driver);
+        // The dispatchers of both protocols call each handler in such a scope.
+        const Status answer = AsOneChange([&] { return change.second(driver); });
         CHECK_FALSE(driver.confirmation.ok());
         CHECK_MESSAGE((answer.ok() || answer.code() == StatusCode::kUnknownOutcome), answer.ToString());
         // A request that has changed nothing still gets an error that says so.
