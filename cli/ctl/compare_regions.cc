@@ -12,7 +12,6 @@
 #include "cli/ctl/placement_control.h"
 #include "client/state_hashes.h"
 #include "runtime/fiber/retry.h"
-#include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 
 namespace orrery::cli {

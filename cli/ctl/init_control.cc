@@ -17,7 +17,6 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/retry.h"
-#include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "server/join/founding.h"
 #include "server/store_config.h"

@@ -8,7 +8,6 @@
 #include "cli/common/table.h"
 #include "cli/ctl/placement_control.h"
 #include "runtime/fiber/retry.h"
-#include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 
 namespace orrery::cli {

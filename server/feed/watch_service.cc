@@ -8,7 +8,6 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/retry.h"
-#include "runtime/fiber/scheduler.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
 #include "server/feed/watch_events.h"

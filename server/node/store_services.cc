@@ -6,7 +6,6 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/retry.h"
-#include "runtime/fiber/scheduler.h"
 #include "runtime/log.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"

@@ -10,7 +10,6 @@
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/retry.h"
-#include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 
 namespace orrery {

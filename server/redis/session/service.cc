@@ -9,7 +9,6 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/retry.h"
-#include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/stage_times.h"
 #include "runtime/log.h"
 #include "runtime/process.h"
