@@ -219,7 +219,10 @@ void ClusterTracer::Look() {
   sim::World& world = state_->world;
   for (auto& [store, invariant] : state_->pauses) {
     const bool is_paused = world.IsPaused(NodeIdOf(store));
-    invariant.Look(world.Now(), is_paused, is_paused && world.RuntimeOf(NodeIdOf(store)).scheduler.HasReady());
+    // The simulator runs a turn at once, but the store's clock shows it running until the turn's cost has passed.
+    const bool is_working = is_paused && (world.RuntimeOf(NodeIdOf(store)).scheduler.HasReady() ||
+                                          world.LoopBusyUntil(NodeIdOf(store)) > world.Now());
+    invariant.Look(world.Now(), is_paused, is_working);
   }
 }
 
