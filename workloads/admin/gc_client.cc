@@ -55,8 +55,9 @@ Result<bool> GcClient::Hold(const std::string& service, Timestamp at, seconds tt
   request.set_barrier_id(service);
   request.set_barrier_ts(at.value());
   request.set_ttl_seconds(ttl.count());
-  ORRERY_RETURN_IF_ERROR(Call<pdpb::SetGCBarrierResponse>("/pdpb.PD/SetGCBarrier", request).status());
-  return true;
+  const Status status = Call<pdpb::SetGCBarrierResponse>("/pdpb.PD/SetGCBarrier", request).status();
+  if (!status.ok() && status.code() != StatusCode::kConflict) return status;
+  return status.ok();
 }
 
 Status GcClient::Release(const std::string& service) {

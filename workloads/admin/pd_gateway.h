@@ -33,7 +33,8 @@ class PdGateway {
   virtual ~PdGateway() = default;
 
   /// Sends one message to `path` ("/pdpb.PD/GetRegion"), trying the members in turn until one answers without a gRPC
-  /// error. Suspends. kTimeout: none did before the deadline; the request may have taken effect, also more than once.
+  /// error, or with ABORTED, which is kConflict. Suspends. After kTimeout, the request may have taken effect
+  /// repeatedly.
   virtual Result<Reply> Call(const std::string& path, const Bytes& request, Deadline deadline) = 0;
   /// The same for an HTTP GET of `target` ("/pd/api/v1/stores"), until the status is 200.
   virtual Result<Reply> Get(const std::string& target, Deadline deadline) = 0;

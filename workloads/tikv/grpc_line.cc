@@ -182,14 +182,15 @@ void GrpcLine::Collect() {
     if (!heard.over) continue;
     CheckUnblamed(heard);
     const bool ok = HeaderOf(heard, "grpc-status") == "0";
+    const bool is_refused = HeaderOf(heard, "grpc-status") == std::to_string(static_cast<int>(GrpcCode::kAborted));
+    const StatusCode code = is_refused ? StatusCode::kConflict : StatusCode::kUnknownOutcome;
     const Join join = each->second.join;
     ORRERY_ASSERT_THAT(!ok || heard.messages.size() == 1 || (join != nullptr && !heard.messages.empty()),
                        "a successful call does not have exactly one response");
     if (each->second.done != nullptr)
-      ended.emplace_back(
-          std::move(each->second.done),
-          ok ? Result<Bytes>(join != nullptr ? join(heard.messages) : heard.messages.front())
-             : Status(StatusCode::kUnknownOutcome, "the call failed: " + HeaderOf(heard, "grpc-message")));
+      ended.emplace_back(std::move(each->second.done),
+                         ok ? Result<Bytes>(join != nullptr ? join(heard.messages) : heard.messages.front())
+                            : Status(code, "the call failed: " + HeaderOf(heard, "grpc-message")));
     client_->Forget(each->first);
     calls_.erase(each);
   }

@@ -27,8 +27,9 @@ namespace orrery {
 /// and a server that stops in good order has answered what it was asked.
 class GrpcLine {
  public:
-  /// The message that came back, or why none did: kUnavailable if certainly nothing was sent; kUnknownOutcome, also for
-  /// every error of gRPC. Called on a fiber of the line, or from within the call; must not suspend.
+  /// The message that came back, or why none did: kUnavailable if certainly nothing was sent; kConflict for ABORTED;
+  /// kUnknownOutcome, also for every other error of gRPC. Called on a fiber of the line, or from within the call; must
+  /// not suspend.
   using Done = std::function<void(Result<Bytes>)>;
 
   /// Its fibers are the runtime's, which outlives it. With `forwarded_host`, the server is asked to forward

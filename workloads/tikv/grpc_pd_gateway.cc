@@ -80,7 +80,7 @@ Result<PdGateway::Reply> GrpcPdGateway::TryMembers(size_t& position, const Attem
     Result<Bytes> body = attempt(members_[tried], deadline.Earlier(limit));
     if (limit.PassedAt(runtime_.clock.Now())) ++timeouts;
     if (body.ok()) return Reply{.member = members_[tried].store, .body = *std::move(body)};
-    if (body.code() == StatusCode::kCorruption) return body.status();
+    if (body.code() == StatusCode::kCorruption || body.code() == StatusCode::kConflict) return body.status();
     if (position == tried) position = (tried + 1) % members_.size();
     runtime_.scheduler.SleepFor(kPdRetryPause);
     if (deadline.PassedAt(runtime_.clock.Now())) return Status(StatusCode::kTimeout, body.status().ToString());
