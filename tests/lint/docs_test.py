@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that relative links in Markdown files resolve, that every manual page named in any file exists, and the manual's length."""
+"""Checks the manual's length, that relative links in Markdown files resolve, and that each page named in a file exists."""
 
 import os
 import re
@@ -75,7 +75,7 @@ def problems(root):
 
 
 def manual_words(root):
-    """Counts as `git ls-files 'docs/*.md' | xargs cat | wc -w` does, but needs no git and includes pages that are not yet added."""
+    """Counts as `git ls-files 'docs/*.md' | xargs cat | wc -w` does, but needs no git and includes new pages."""
     return sum(len(page.read_text(encoding="utf-8").split()) for page in (root / "docs").rglob("*.md"))
 
 

@@ -106,7 +106,7 @@ class LostAnswers(ClusterCase):
         steps = []
         self.relay.drops = lambda method, is_ok: steps.append(method == FENCE and is_ok)
         self.orrery(*load, "a/")
-        done = self.run_losing(lambda before, is_it: before > 0 or (is_it and before == 0), FENCE, *load, "b/", skipped=sum(steps) - 1)
+        done = self.run_losing(lambda before, is_it: before + is_it > 0, FENCE, *load, "b/", skipped=sum(steps) - 1)
         self.assertEqual(done.exit_code, UNKNOWN, done.errors)
         self.assertEqual(self.orrery("kv", "get", "b/k").strip(), "v")
 
