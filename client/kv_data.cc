@@ -305,12 +305,9 @@ Status KvClient::EndOfWrite(const std::shared_ptr<Session>& session, const Outco
     // The region has forgotten the session or the number, and with it what a copy of this write may have done.
     ORRERY_PROBE(runtime_.probes, "client.session_expired");
     if (session_ == session) session_.reset();
-    return Status(StatusCode::kUnknownOutcome, outcome.status.ToString());
+    return UnknownOutcome(outcome.status);
   }
-  if (outcome.may_have_effect() && outcome.status.code() != StatusCode::kUnknownOutcome) {
-    return Status(StatusCode::kUnknownOutcome, outcome.status.ToString());
-  }
-  return outcome.status;
+  return outcome.may_have_effect() ? UnknownOutcome(outcome.status) : outcome.status;
 }
 
 Status KvClient::Put(Bytes key, Bytes value, Deadline deadline, uint64_t ttl_s) {
@@ -465,7 +462,7 @@ Status KvClient::WriteEach(std::vector<BatchRow> rows, StoreMethod method, uint6
       portion.push_back(std::move(*next));
     }
     const Status status = WritePortion(std::move(portion), method, ttl_s, deadline, in_doubt);
-    if (!status.ok() && in_doubt) return Status(StatusCode::kUnknownOutcome, status.ToString());
+    if (!status.ok() && in_doubt) return UnknownOutcome(status);
     ORRERY_RETURN_IF_ERROR(status);
   }
   return Status::Ok();

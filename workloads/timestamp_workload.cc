@@ -7,7 +7,6 @@
 
 #include "api/region.h"
 #include "client/pd_client.h"
-#include "client/region_error.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/runtime.h"
@@ -33,8 +32,7 @@ void TimestampWorkload::Run(WorkloadClient& client, const Operation& operation) 
   const uint64_t count = std::max<uint64_t>(operation.detail, 1);
   const bool ids = operation.kind == OperationKind::kTakeIds;
   const Status taken = ids ? TakeIds(client, count, deadline) : TakeTimestamps(client, count, deadline);
-  // What nobody has received has no effect, whether it was given out or not.
-  outcomes().Count(client, ReadStatus(taken));
+  outcomes().Count(client, taken);
 }
 
 /// Each by a fiber of its own: the client puts them into few requests.

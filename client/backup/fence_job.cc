@@ -53,8 +53,7 @@ Status FenceJob::Complete() {
   ChangeScope steps;
   Status status = Advance(FencePhase::kComplete);
   if (status.ok()) status = Advance(FencePhase::kOpen);
-  // The rows may be visible after a timeout. Other errors tell what has become of the job.
-  return IsRetryable(status.code()) ? steps.Conclude(status) : status;
+  return steps.ConcludeIfRetryable(status);  // The rows may be visible after a timeout.
 }
 
 Status FenceJob::Abort() {

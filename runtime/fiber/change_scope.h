@@ -41,6 +41,9 @@ class ChangeScope {
   Result<T> Conclude(Result<T> last) const {
     return last.ok() ? std::move(last) : Conclude(last.status());
   }
+  /// As Conclude, but only for the retryable errors, which promise that nothing happened. Other errors are final
+  /// answers that describe the state, and stay as they are.
+  Status ConcludeIfRetryable(Status last) const { return IsRetryable(last.code()) ? Conclude(std::move(last)) : last; }
 
  private:
   Fiber* const fiber_;

@@ -311,8 +311,7 @@ void RpcServer::StartFiber(const Service& service, const RpcCallId& id, const Rp
     }
     ChangeScope changes;
     RpcReply reply = service.handler(context, request);
-    // These codes promise that the request had no effect. The detail, such as a hint at the leader, stays.
-    if (IsRetryable(reply.status.code())) reply.status = changes.Conclude(reply.status);
+    reply.status = changes.ConcludeIfRetryable(reply.status);  // The detail, such as a hint at the leader, stays.
     responder.Complete(std::move(reply));
   });
   if (spawned) return;

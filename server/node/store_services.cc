@@ -90,8 +90,9 @@ StoreServices::StoreServices(StoreData& data, RpcTransport& transport, StallWatc
                .pd = pd(),
                .stop = std::move(stop)}),
       cleanup_(data, client_, pd()),
-      transactions_(MakeTransactionParts(StartRegions())) {
-  ServeBackups();
+      transactions_(MakeTransactionParts(StartRegions())),
+      backups_(MakeBackupParts()) {
+  backups_.RegisterAt(server_);
   ServeFeeds();
   FollowAccessPolicy();
   data.links().Start([this](clusterpb::LinkHeartbeat& heartbeat) {
@@ -249,16 +250,15 @@ Transactions::Parts StoreServices::MakeTransactionParts(RegionsStarted) {
           .serves_feeds = [this] { return serves_feeds(); }};
 }
 
-void StoreServices::ServeBackups() {
-  backups_.emplace(BackupService::Parts{.runtime = runtime_,
-                                        .store = data_.store(),
-                                        .raw = data_.raw(),
-                                        .leaders = data_.transactional(),
-                                        .transactions = transactions_.service(),
-                                        .time = data_.time(),
-                                        .controls = controls(),
-                                        .gate = gate_});
-  backups_->RegisterAt(server_);
+BackupService::Parts StoreServices::MakeBackupParts() {
+  return {.runtime = runtime_,
+          .store = data_.store(),
+          .raw = data_.raw(),
+          .leaders = data_.transactional(),
+          .transactions = transactions_.service(),
+          .time = data_.time(),
+          .controls = controls(),
+          .gate = gate_};
 }
 
 bool StoreServices::serves_feeds() const {

@@ -81,10 +81,9 @@ class StoreServices final : private StoreData::Listener {
   std::optional<DriverPlacement> MakeDriver();
   RegionsStarted StartRegions();
   Transactions::Parts MakeTransactionParts(RegionsStarted);
-  void ServeBackups();
+  BackupService::Parts MakeBackupParts();
   void ServeFeeds();
   void FollowAccessPolicy();
-  /// False while it imitates release 0.1.0.
 
   StoreData& data_;
   Runtime& runtime_;
@@ -113,7 +112,7 @@ class StoreServices final : private StoreData::Listener {
   DamageRepair repair_;
   StoreCleanup cleanup_;
   Transactions transactions_;
-  std::optional<BackupService> backups_;
+  BackupService backups_;
   std::optional<FeedService> feeds_;
   std::optional<RedisCoordination> redis_coordination_;
   Task policy_follower_;

@@ -6,7 +6,6 @@
 #include <iterator>
 
 #include "client/pd_client.h"
-#include "client/region_error.h"
 #include "client/transaction.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -40,12 +39,6 @@ Operation SafePointWorkload::Draw(uint32_t, Random random) const {
   return DrawFrom(kSafePointMix, random);
 }
 
-Result<Timestamp> SafePointWorkload::FreshTimestamp(Step& step) {
-  Result<Timestamp> now = step.client.pd->GetTimestamp(step.deadline);
-  if (!now.ok()) return ReadStatus(now.status());
-  return now;
-}
-
 Status SafePointWorkload::Perform(Step& step) {
   std::optional<Hold>& hold = holds_[step.client.index];
   GcClient gc(step.client, step.draw, step.deadline);
@@ -64,7 +57,7 @@ Status SafePointWorkload::Perform(Step& step) {
 }
 
 Status SafePointWorkload::Acquire(Step& step) {
-  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, FreshTimestamp(step));
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, step.client.pd->GetTimestamp(step.deadline));
   const bool late = step.draw.Chance(kLateHoldShare);
   const Duration age(step.draw.Between(0, 2 * step.client.retention.count()));
   const seconds ttl = kHoldTtls[step.draw.Below(std::size(kHoldTtls))];
@@ -86,7 +79,7 @@ Status SafePointWorkload::Acquire(Step& step) {
   if (!held) {
     OnEnded(hold);
     ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.hold_refused");
-    ORRERY_ASSIGN_OR_RETURN(const Timestamp later, FreshTimestamp(step));
+    ORRERY_ASSIGN_OR_RETURN(const Timestamp later, step.client.pd->GetTimestamp(step.deadline));
     ORRERY_RETURN_IF_ERROR(Require(hold.at < TimestampBefore(later, step.client.retention),
                                    "a hold at " + ToString(hold.at) + " was refused within the retention"));
     return step.client.Explain(RefusalCause::kTooOld, {StatusCode::kConflict, "the safe point has passed the hold"});
@@ -98,12 +91,12 @@ Status SafePointWorkload::Acquire(Step& step) {
 }
 
 Status SafePointWorkload::Renew(Step& step, Hold& hold) {
-  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, FreshTimestamp(step));
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, step.client.pd->GetTimestamp(step.deadline));
   GcClient gc(step.client, step.draw, step.deadline);
   hold.copies.OnSending(step.client);
   ORRERY_ASSIGN_OR_RETURN(const bool held, gc.Hold(hold.service, hold.at, hold.ttl, true));
   hold.copies.OnAnswered(step.client);
-  ORRERY_ASSIGN_OR_RETURN(const Timestamp later, FreshTimestamp(step));
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp later, step.client.pd->GetTimestamp(step.deadline));
   if (PhysicalMs(later) >= hold.valid_until_ms) return Drop(step);  // It may have lapsed in between.
   ORRERY_RETURN_IF_ERROR(Require(held, "the unexpired hold " + hold.service + " could not be renewed"));
   hold.valid_until_ms = ValidUntilMs(now, hold.ttl);
@@ -160,7 +153,7 @@ Status SafePointWorkload::LockHeld(Step& step, const Hold& hold) {
 }
 
 Status SafePointWorkload::ExcuseIfExpired(Step& step, const Hold& hold, std::string_view what, Status refusal) {
-  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, FreshTimestamp(step));
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, step.client.pd->GetTimestamp(step.deadline));
   ORRERY_RETURN_IF_ERROR(
       Require(PhysicalMs(now) >= hold.valid_until_ms,
               fmt::format("a {} under the unexpired hold {} was refused: {}", what, hold.service, refusal.ToString())));
@@ -168,7 +161,7 @@ Status SafePointWorkload::ExcuseIfExpired(Step& step, const Hold& hold, std::str
 }
 
 Status SafePointWorkload::Advance(Step& step) {
-  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, FreshTimestamp(step));
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, step.client.pd->GetTimestamp(step.deadline));
   const Timestamp target = TimestampBefore(now, step.client.retention);
   GcClient gc(step.client, step.draw, step.deadline);
   ORRERY_RETURN_IF_ERROR(Observe(step, [&]() -> Result<GcClient::State> {
@@ -209,7 +202,7 @@ Status SafePointWorkload::Observe(Step& step, FunctionRef<Result<GcClient::State
   ORRERY_RETURN_IF_ERROR(
       Require(!state.current || state.safe_point >= passed, subject + " was returned after " + ToString(passed)));
   safe_point_ = std::max(safe_point_, state.safe_point);
-  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, FreshTimestamp(step));
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, step.client.pd->GetTimestamp(step.deadline));
   ORRERY_RETURN_IF_ERROR(
       Require(state.safe_point <= TimestampBefore(now, step.client.retention), subject + " is within the retention"));
   for (size_t client = 0; client < holds_.size(); ++client) {

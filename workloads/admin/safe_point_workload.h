@@ -66,7 +66,6 @@ class SafePointWorkload final : public LedgerWorkload {
   Status Advance(Step& step);
   /// Checks the state that `fetch` returns against the holds and the safe points acknowledged before.
   Status Observe(Step& step, FunctionRef<Result<GcClient::State>()> fetch);
-  static Result<Timestamp> FreshTimestamp(Step& step);
 
   std::vector<std::optional<Hold>> holds_;  ///< By client.
   std::map<std::string, Timestamp> asked_;  ///< Every hold, by service.
