@@ -362,6 +362,9 @@ std::vector<std::string> World::UnusedLatencies() const {
   }
   return unused;
 }
+WallTime World::wall_epoch() const {
+  return core_->options.wall_epoch;
+}
 const Choices& World::choices() const {
   return core_->choices;
 }

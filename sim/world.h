@@ -201,6 +201,8 @@ class World {
 
   /// Virtual time since the world began.
   Duration Now() const;
+  /// The true time at which the world began.
+  WallTime wall_epoch() const;
   uint64_t events() const;
   /// Runs the next event. False: nothing is left.
   bool StepOnce();

@@ -25,7 +25,7 @@ struct PlacedCluster {
 
   void Settle() {
     const auto settled = [this] {
-      cluster.LookAtDisks();
+      cluster.AfterEvent();
       return cluster.initialised() && cluster.Whole() && cluster.Misplaced().empty() &&
              cluster.oracle().region_laws().Gap().empty();
     };

@@ -34,8 +34,6 @@ constexpr Duration kChangeAttempt = seconds(10);
 constexpr Duration kChangePatience = seconds(600);
 constexpr Duration kTransferPatience = seconds(5);
 constexpr Duration kRestartAfterExit = milliseconds(500);
-/// Only an injected pause within a turn makes it last so long.
-constexpr Duration kFrozenTurn = seconds(1);
 constexpr size_t kOperatorJobsMax = 4;
 /// As small as it may be, so that regions split all the time.
 constexpr uint64_t kSplitBytes = uint64_t{64} << 10;
@@ -95,7 +93,6 @@ SimCluster::SimCluster(sim::World& world, const ClusterShape& shape)
     : world_(world),
       shape_(shape),
       oracle_(ClocksOf(world)),
-      durability_([this](std::string law, std::string words) { oracle_.Break(std::move(law), std::move(words)); }),
       budget_(oracle_, shape.replicas()),
       clients_(shape.clients, nullptr) {
   for (uint64_t id = 1; id <= shape.stores + shape.spares; ++id) {
@@ -146,25 +143,18 @@ ClusterId SimCluster::Id() {
 
 void SimCluster::AddStore(StoreId store) {
   fresh_.insert(store);
-  state_checker_.Watch(store);
   world_.AddNode(NodeIdOf(store),
                  [this, store](Runtime& runtime) {
                    StoreConfig config = ConfigOf(store, runtime);
-                   const sim::SimDisk& disk = world_.DiskOf(NodeIdOf(store));
-                   const RegionOptions& region = config.options.region;
-                   config.observer =
-                       tracer_.Around(store, oracle_.ObserverOf(store), region.tick * region.raft.election_ticks);
-                   config.commit_observer = durability_.Watch(store, disk);
                    config.on_directory_open = [this, store, configured = config.on_directory_open] {
                      OnDirectoryOpen(store);
                      return configured ? configured() : Status::Ok();
                    };
-                   oracle_.WatchDisk(store, disk);
-                   if (shape_.encrypted) TryWrongKey(store, runtime);
+                   invariants_.OnBoot(store, runtime, config);
                    return CreateNode(runtime, config);
                  },
                  {.encrypts = shape_.encrypted});
-  if (shape_.encrypted) ciphertext_.Watch(world_.DiskOf(NodeIdOf(store)), &world_.probes());
+  invariants_.OnStoreAdded(store);
 }
 
 StoreConfig SimCluster::ConfigOf(StoreId store, Runtime& runtime) {
@@ -553,26 +543,10 @@ void SimCluster::AskToCompact(StoreId store) {
   });
 }
 
-void SimCluster::LookAtDisks() {
-  state_checker_.Look();
-  tracer_.Look();
+void SimCluster::AfterEvent() {
+  invariants_.AfterEvent();
   if (shape_.placement) LookAtRepairs();
   LookAtDamagedStores();
-  for (const StoreId store : stores_) {
-    const NodeId node = NodeIdOf(store);
-    const sim::SimDisk& disk = world_.DiskOf(node);
-    if (disk.failed_writes() == 0) continue;
-    const bool frozen = world_.IsPaused(node) || world_.BusyUntil(node) > world_.Now() + kFrozenTurn;
-    const FailedWriteLaw::View view{.up = world_.IsUp(node),
-                                    .hindered = frozen || disk.stuck() || disk.slow(),
-                                    .life = disk.life(),
-                                    .failed_writes = disk.failed_writes(),
-                                    .told = world_.BusyUntil(node)};
-    const std::string words = failed_write_law_.Look(store, view, world_.Now());
-    if (words.empty()) continue;
-    const bool full = disk.first_failed_write() == StatusCode::kNoSpace;
-    oracle_.Break("failed-write-ends-store", words, full ? "full" : "error");
-  }
 }
 
 }  // namespace orrery::faults

@@ -13,15 +13,11 @@
 #include "faults/capsule/fault_entry.h"
 #include "faults/cluster/client_host.h"
 #include "faults/cluster/region_budget.h"
-#include "faults/invariants/ciphertext_invariant.h"
-#include "faults/invariants/durability_oracle.h"
-#include "faults/invariants/failed_write_law.h"
+#include "faults/invariants/invariant_list.h"
 #include "faults/invariants/maintenance_invariant.h"
 #include "faults/invariants/membership_law.h"
 #include "faults/invariants/oracles.h"
 #include "faults/scenario/placement_shape.h"
-#include "faults/state/state_checker.h"
-#include "faults/trace/cluster_tracer.h"
 #include "server/store_config.h"
 #include "sim/world.h"
 
@@ -103,6 +99,8 @@ class SimCluster {
   sim::World& world() { return world_; }
   const ClusterShape& shape() const { return shape_; }
   const ClusterOracle& oracle() const { return oracle_; }
+  ClusterOracle& oracle() { return oracle_; }
+  Invariants& invariants() { return invariants_; }
   /// A law is broken that others watch over.
   void Break(std::string law, std::string words, std::string kind) {
     oracle_.Break(std::move(law), std::move(words), std::move(kind));
@@ -110,8 +108,7 @@ class SimCluster {
   /// From now on nothing fails any more.
   void OnHealed() {
     healed_ = true;
-    oracle_.OnHealed();
-    state_checker_.OnHealed();
+    invariants_.OnHealed();
   }
   bool healed() const { return healed_; }
   ClientHost& Client(uint32_t index) { return *clients_.at(index); }
@@ -240,15 +237,12 @@ class SimCluster {
   /// "operator" (it has a change of members under way), "clients".
   std::string_view Standstill(Duration patience);
   /// Compares the replicas' contents through the operator; `done` gets the verdict (kUndecided: it could not be
-  /// compared before `deadline`). First runs every check of StateChecker. Between events only.
+  /// compared before `deadline`). First calls Invariant::AtEnd. Between events only.
   void CompareReplicas(Duration patience, std::function<void(LawReport)> done);
 
-  /// After every event: holds the stores to FailedWriteLaw and StateChecker, and notes which damage has been repaired.
-  /// Cheap.
-  void LookAtDisks();
+  /// To be called after every event: runs the invariants, and notes which damage has been repaired. Cheap.
+  void AfterEvent();
 
-  /// For tests whose clients make up timestamps and outcomes: from now on VersionAudit reports nothing.
-  void ExpectForgedRequests() { tracer_.ExemptAllKeys(); }
   /// From now on the store may end itself with this code.
   void ExpectExit(StoreId store, StatusCode code) { expected_exits_.emplace(store, code); }
   /// A store ended itself without a fault that explains it. Empty if that never happened.
@@ -263,8 +257,6 @@ class SimCluster {
   void AddStore(StoreId store);
   /// For a store that is starting; without observers.
   StoreConfig ConfigOf(StoreId store, Runtime& runtime);
-  /// For a store that is starting.
-  void TryWrongKey(StoreId store, Runtime& runtime);
   void IssueCertificates();
   /// False unless every store has them by `deadline`. Suspends.
   bool CreateUsers(ClientHost& host, Deadline deadline);
@@ -302,16 +294,11 @@ class SimCluster {
   sim::World& world_;
   ClusterShape shape_;
   ClusterOracle oracle_;
-  ClusterTracer tracer_{world_, std::bind_front(&ClusterOracle::Break, &oracle_)};
-  StateChecker state_checker_{world_, oracle_, &tracer_.ledger()};
-  DurabilityOracle durability_;
+  Invariants invariants_{*this};
   RegionBudget budget_;
   MembershipLaw membership_law_;
-  FailedWriteLaw failed_write_law_;
   std::vector<StoreId> stores_;
   std::set<StoreId> members_;
-  CiphertextInvariant ciphertext_{
-      [this](std::string name, std::string words) { Break(std::move(name), std::move(words), ""); }};
   std::set<StoreId> damaged_;
   std::set<StoreId> rotten_;      ///< Their disks hold damage: they may find corruption. A new disk holds none.
   std::set<StoreId> rebuilding_;  ///< Those of them that must get rid of it by themselves,

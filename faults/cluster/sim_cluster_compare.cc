@@ -22,7 +22,7 @@ StateHash StateOf(const ChecksumResponse& answer) {
 }  // namespace
 
 void SimCluster::CompareReplicas(Duration patience, std::function<void(LawReport)> done) {
-  state_checker_.LookAtEverything();
+  invariants_.AtEnd();
   Enqueue([this, patience, done = std::move(done)](ClientHost& host) {
     const Instant give_up = host.runtime().clock.Now() + patience;
     LawReport report;

@@ -2,7 +2,6 @@
 
 #include "faults/cluster/sim_cluster.h"
 #include "runtime/base/probe.h"
-#include "runtime/encryption/seeded_keys.h"
 #include "server/store/store_fitness.h"
 #include "sim/machine_keys.h"
 #include "storage/damage_record.h"
@@ -49,12 +48,6 @@ void SimCluster::AskToReplaceDamaged(StoreId store) {
   const bool untrusted =
       shape_.placement ? rotten_.contains(store) : damaged_.contains(store) && !fresh_.contains(store);
   if (untrusted) LoseDisk(store);
-}
-
-void SimCluster::TryWrongKey(StoreId store, Runtime& runtime) {
-  sim::SimDisk& disk = world_.DiskOf(NodeIdOf(store));
-  const encryption::Options wrong = encryption::SeededKeys(runtime.random.Split("wrong key"));
-  ciphertext_.TryWrongKey(disk, [&] { return encryption::EncryptedDisk::Unlock(disk, wrong).ok(); });
 }
 
 void SimCluster::OnDirectoryOpen(StoreId store) {

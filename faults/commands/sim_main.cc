@@ -14,6 +14,7 @@
 #include "faults/commands/run_frame.h"
 #include "faults/commands/serve_command.h"
 #include "faults/explain/explain_command.h"
+#include "faults/invariants/invariant_list.h"
 #include "faults/module/module.h"
 #include "faults/run/determinism.h"
 #include "faults/scenario/fault_kind.h"
@@ -48,6 +49,8 @@ ExitCode List(const std::string& folder) {
   }
   fmt::print("workloads:\n");
   for (const WorkloadInfo& info : AllWorkloads()) fmt::print("  {:14} {}\n", info.name, info.law);
+  fmt::print("invariants:\n");
+  for (const InvariantRule& rule : AllInvariantRules()) fmt::print("  {:24} {}\n", rule.name, rule.sentence);
   fmt::print("faults:\n");
   for (const FaultInfo& info : AllFaults()) fmt::print("  {:18} {}\n", info.name, info.words);
   return ExitCode::kOk;
@@ -84,7 +87,7 @@ void AddScenarioFolder(CLI::App& command, std::string& folder) {
 
 void AddList(CLI::App& app, Action& action) {
   const auto folder = std::make_shared<std::string>();
-  CLI::App* list = app.add_subcommand("list", "Scenarios, workloads and faults");
+  CLI::App* list = app.add_subcommand("list", "Scenarios, workloads, invariants and faults");
   AddScenarioFolder(*list, *folder);
   list->callback([folder, &action] { action = [folder] { return List(*folder); }; });
 }

@@ -29,6 +29,7 @@ Status FaultExecutor::Execute(const FaultEntry& fault) {
   const std::string words = Describe(fault);
   world_.RecordNote("nemesis", Hash64(words),
                     region ? fmt::format("{} region {}", fault.id, region->id.value()) : words);
+  cluster_.invariants().OnFault(fault);
   if (witness_) witness_(fault);
   return Status::Ok();
 }

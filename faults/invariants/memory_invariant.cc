@@ -16,7 +16,7 @@ void MemoryInvariant::OnFault(const FaultEntry& fault) {
   shortages_.push_back({.fault = fault, .heap_bytes = cluster_.world().CostOf(fault.targets.at(0)).heap_bytes});
 }
 
-void MemoryInvariant::Look() {
+void MemoryInvariant::AfterEvent() {
   const sim::World& world = cluster_.world();
   std::erase_if(shortages_, [&world](const Shortage& one) { return world.ResidentBytes(one.fault.targets[0]) == 0; });
   for (const auto& [fault, before] : shortages_) {

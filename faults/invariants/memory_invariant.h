@@ -5,6 +5,7 @@
 
 #include "faults/capsule/fault_entry.h"
 #include "faults/cluster/sim_cluster.h"
+#include "faults/invariants/invariant.h"
 
 namespace orrery::faults {
 
@@ -13,15 +14,13 @@ namespace orrery::faults {
 /// since, whether or not that was charged to its account. Milder shortages are not checked, because the measured size
 /// does not follow the allocations. Changes nothing in the world, and checks nothing in builds that do not count the
 /// heap.
-class MemoryInvariant {
+class MemoryInvariant final : public Invariant {
  public:
   /// `cluster` outlives it, and is told of a violation.
   explicit MemoryInvariant(SimCluster& cluster) : cluster_(cluster) {}
 
-  /// When a fault of any kind has begun.
-  void OnFault(const FaultEntry& fault);
-  /// After every event.
-  void Look();
+  void OnFault(const FaultEntry& fault) override;
+  void AfterEvent() override;
 
  private:
   struct Shortage {

@@ -23,7 +23,7 @@ void SlowStoreInvariant::OnFault(const FaultEntry& fault) {
   began_ = cluster_.world().Now();
 }
 
-void SlowStoreInvariant::Look() {
+void SlowStoreInvariant::AfterEvent() {
   const Duration now = cluster_.world().Now();
   if (!fault_ || is_excused_ || now < next_look_ || now > began_ + fault_->lasts) return;
   next_look_ = now + kSlowLookInterval;

@@ -24,7 +24,7 @@ void SnapshotCostInvariant::OnFault(const FaultEntry& fault) {
   is_excused_ = is_excused_ || std::ranges::count(kLosslessFaults, fault.kind) == 0;
 }
 
-void SnapshotCostInvariant::Look() {
+void SnapshotCostInvariant::AfterEvent() {
   const ClusterOracle::SnapshotCost& cost = cluster_.oracle().costliest_snapshot();
   if (is_excused_ || cluster_.healed() || cost.sent_bytes <= cost.chunk_bytes + cost.chunk_bytes / 10) return;
   // Parts on a new route overtake those on the old one, which looks like a loss.

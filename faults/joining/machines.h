@@ -11,6 +11,7 @@
 
 #include "faults/cluster/sim_cluster.h"
 #include "faults/run/failure.h"
+#include "faults/state/state_checker.h"
 #include "server/join/dialer.h"
 #include "server/join/directory.h"
 #include "sim/disk/sim_disk.h"

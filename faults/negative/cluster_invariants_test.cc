@@ -9,7 +9,6 @@
 #include "faults/inject/fault_executor.h"
 #include "faults/inject/faulty_sites.h"
 #include "faults/invariants/outcome_watch.h"
-#include "faults/invariants/snapshot_cost_invariant.h"
 #include "faults/run/simulation.h"
 #include "faults/scenario/knobs.h"
 #include "faults/scenario/run_plan.h"
@@ -65,12 +64,11 @@ TEST_CASE_FIXTURE(FoundedCluster, "Cluster invariants: a sound store gives up it
 }
 
 TEST_CASE_FIXTURE(FoundedCluster, "Cluster invariants: a snapshot is sent more than 1.1 times") {
-  SnapshotCostInvariant invariant(cluster);
   const auto after = [&](uint64_t sent_bytes) {
     const_cast<ClusterOracle&>(cluster.oracle())
         .ObserverOf(StoreId(1))
         ->OnSnapshotDelivered(kFirstRegion, 1000, sent_bytes);
-    invariant.Look();
+    cluster.AfterEvent();
     return violation();
   };
   CHECK(after(1100).empty());
@@ -85,7 +83,7 @@ TEST_CASE_FIXTURE(FoundedCluster, "Cluster invariants: a store keeps running aft
   REQUIRE_FALSE(table->Append("block").ok());
   const auto after = [&](Duration span) {
     world.RunFor(span);
-    cluster.LookAtDisks();
+    cluster.AfterEvent();
     return violation();
   };
   CHECK(after(seconds(0)).empty());

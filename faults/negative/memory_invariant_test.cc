@@ -1,7 +1,5 @@
 // The invariant "memory-limit" fails for a store that does not ask its account, and holds for one that does.
 
-#include "faults/invariants/memory_invariant.h"
-
 #include <doctest/doctest.h>
 
 #include <string>
@@ -19,8 +17,7 @@ namespace {
 std::string VerdictOnHoarding(std::string_view how, bool obeys_limit) {
   sim::World world({.choices = {.seed = 1}});
   SimCluster cluster(world, {.stores = 1, .placement = true, .redis = true, .tikv_clients = true, .finalized = true});
-  MemoryInvariant invariant(cluster);
-  FaultExecutor executor(cluster, [&invariant](const FaultEntry& fault) { invariant.OnFault(fault); });
+  FaultExecutor executor(cluster, nullptr);
   cluster.Initialise();
   REQUIRE(world.RunUntil([&] { return cluster.initialised(); }, seconds(60)) == sim::RunOutcome::kConditionMet);
   world.RunFor(seconds(2));
@@ -35,7 +32,7 @@ std::string VerdictOnHoarding(std::string_view how, bool obeys_limit) {
   if (!obeys_limit) world.RuntimeOf(fault.targets[0]).process.memory().set_limit(0);
   world.RunUntil(
       [&] {
-        invariant.Look();
+        cluster.AfterEvent();
         return !cluster.oracle().verdict().law.empty();
       },
       fault.lasts);

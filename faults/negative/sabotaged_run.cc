@@ -5,7 +5,7 @@
 
 #include "faults/cluster/sim_cluster.h"
 #include "faults/cluster/sim_observer.h"
-#include "faults/run/clock_watch.h"
+#include "faults/invariants/clock_watch.h"
 #include "faults/scenario/run_plan.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
@@ -80,7 +80,7 @@ class SabotagedCluster {
  private:
   bool Await(const std::function<bool()>& condition) {
     const auto look = [&] {
-      clocks_.Look(cluster_);
+      clocks_.AfterEvent();
       return condition();
     };
     return world_.RunUntil(look, kSabotagedPhaseLimit) == sim::RunOutcome::kConditionMet;
@@ -131,9 +131,9 @@ class SabotagedCluster {
   const SabotagedRun& run_;
   const RunPlan plan_;
   const std::unique_ptr<Workload> workload_;
-  ClockWatch clocks_{plan_.shape, sim::kDefaultWallEpoch};
   sim::World world_{{.choices = plan_.choices}};
   SimCluster cluster_{world_, plan_.shape};
+  ClockWatch& clocks_ = cluster_.invariants().Get<ClockWatch>();
   SimObserver observer_{cluster_, plan_.shape, [](Duration span) { return span; }};
   uint32_t running_ = 0;
   Status finished_;

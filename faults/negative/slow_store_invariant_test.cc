@@ -1,7 +1,5 @@
 // The invariant "slow-leader" fails for stores that do not compare themselves, and holds for those that do.
 
-#include "faults/invariants/slow_store_invariant.h"
-
 #include <doctest/doctest.h>
 
 #include <string>
@@ -19,8 +17,7 @@ std::string VerdictOnSlowLeader(std::string_view how, Duration slow_store) {
   shape.options.slow_store = slow_store;
   if (how == "flapping") shape.options.region.raft.election_ticks *= 4;  // Else an election ends its leadership.
   SimCluster cluster(world, shape);
-  SlowStoreInvariant invariant(cluster);
-  FaultExecutor executor(cluster, [&](const FaultEntry& fault) { invariant.OnFault(fault); });
+  FaultExecutor executor(cluster, nullptr);
   cluster.Initialise();
   REQUIRE(world.RunUntil([&] { return cluster.initialised(); }, seconds(60)) == sim::RunOutcome::kConditionMet);
   world.RunFor(seconds(5));
@@ -33,7 +30,7 @@ std::string VerdictOnSlowLeader(std::string_view how, Duration slow_store) {
   REQUIRE(executor.Execute(fault).ok());
   world.RunUntil(
       [&] {
-        invariant.Look();
+        cluster.AfterEvent();
         return !cluster.oracle().verdict().law.empty();
       },
       fault.lasts);

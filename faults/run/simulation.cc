@@ -16,18 +16,14 @@
 #include "faults/inject/fault_executor.h"
 #include "faults/inject/fault_replay.h"
 #include "faults/inject/nemesis.h"
+#include "faults/invariants/clock_watch.h"
 #include "faults/invariants/liveness_watch.h"
-#include "faults/invariants/memory_invariant.h"
 #include "faults/invariants/outcome_watch.h"
-#include "faults/invariants/slow_store_invariant.h"
-#include "faults/invariants/snapshot_cost_invariant.h"
 #include "faults/joining/joining_drill.h"
 #include "faults/module/module_workload.h"
-#include "faults/readback/read_back.h"
 #include "faults/recovery/recovery_drill.h"
 #include "faults/run/client_names.h"
 #include "faults/run/client_setup.h"
-#include "faults/run/clock_watch.h"
 #include "faults/run/cost_meter.h"
 #include "faults/run/failure.h"
 #include "faults/run/final_drain.h"
@@ -132,16 +128,13 @@ class Simulation {
   }
 
   void Witness(const FaultEntry& fault) {
-    TellWatches(fault);
+    outcomes_.OnFault(fault);
     if (options_.recording != nullptr) options_.recording->Add(fault);
   }
 
   void TellWatches(const FaultEntry& fault) {
     outcomes_.OnFault(fault);
-    clocks_.OnFault(fault);
-    memory_.OnFault(fault);
-    slow_stores_.OnFault(fault);
-    snapshot_costs_.OnFault(fault);
+    cluster_.invariants().OnFault(fault);
   }
 
   void RunPhases() {
@@ -158,7 +151,7 @@ class Simulation {
     nemesis_.Stop();
     if (plan_.loses_majority) {
       failure_ = drill_.Run(
-          plan_.liveness_limit, [this] { clocks_.Look(cluster_); }, &crashes_);
+          plan_.liveness_limit, [this] { cluster_.invariants().Get<ClockWatch>().AfterEvent(); }, &crashes_);
       return;
     }
     crashes_.Stop();
@@ -201,13 +194,9 @@ class Simulation {
 
   /// Something went wrong that no later event can mend. Asked after every event.
   bool Broken() {
-    clocks_.Look(cluster_);
-    cluster_.LookAtDisks();
+    cluster_.AfterEvent();
     watch_.Look();
     costs_.Look();
-    memory_.Look();
-    slow_stores_.Look();
-    snapshot_costs_.Look();
     const LawReport& first = IsBroken(cluster_.oracle().verdict()) ? cluster_.oracle().verdict() : watch_.verdict();
     if (IsBroken(first) && !std::exchange(violation_traced_, true)) {
       TraceLine("invariant", "violation", first.law + ": " + client_names_.InWitness(first.words));
@@ -266,7 +255,7 @@ class Simulation {
 
   WorkloadClient ClientOf(ClientHost& node, uint32_t index, Random random) const {
     WorkloadClient client{node.runtime(), node.kv(), index, random};
-    client.cluster_time = &clocks_.cluster_time();
+    client.cluster_time = &cluster_time_;
     client.observer = &observer_;
     client.rpc = &node.rpc();
     client.pd_gateway = node.pd_gateway();
@@ -539,15 +528,14 @@ class Simulation {
   const RunPlan plan_;
   const SimulationOptions& options_;
   Random random_;
-  ClockWatch clocks_{plan_.shape, options_.wall_epoch};
   ClientNames client_names_{plan_, options_.trace};
   std::vector<std::unique_ptr<Workload>> workloads_;
   std::vector<ModuleWorkload*> modules_;  ///< Those of them that come from modules.
   std::optional<Status> set_up_;          ///< What the latest SetUp of one has returned.
   sim::World world_;
   DiskCrashes crashes_{world_};
-  ReadBack read_back_{world_, std::bind_front(&SimCluster::Break, &cluster_)};
   SimCluster cluster_;
+  const ClusterTime& cluster_time_ = cluster_.invariants().Get<ClockWatch>().cluster_time();
   SimObserver observer_;
   FaultExecutor executor_;
   Nemesis nemesis_;
@@ -557,9 +545,6 @@ class Simulation {
   SteadyWriter writer_;
   RecoveryDrill drill_{cluster_, executor_, plan_.shape, random_.Split("recovery")};
   std::optional<JoiningDrill> joining_;
-  MemoryInvariant memory_{cluster_};
-  SlowStoreInvariant slow_stores_{cluster_};
-  SnapshotCostInvariant snapshot_costs_{cluster_};
   CostMeter costs_{cluster_, options_.wall_epoch};
   bool stop_clients_ = false;
   bool violation_traced_ = false;

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "faults/cluster/sim_cluster.h"
+#include "faults/invariants/store_inspection.h"
 #include "faults/state/state_checker.h"
 #include "faults/trace/promise_ledger.h"
 #include "pd/state/pd_machine.h"
@@ -35,7 +36,7 @@ class IdleEtcdLeader {
   /// What a new checker reports that looks before `change` and after it.
   std::string After(const std::function<void()>& change) {
     ClusterOracle oracle(ClocksOf(world));
-    StateChecker checker(world, oracle, &cluster.tracer_.ledger());
+    StateChecker checker(world, oracle, &cluster.invariants().Get<StoreInspection>().tracer().ledger());
     checker.Watch(kStore);
     checker.LookAtEverything();
     change();
@@ -87,7 +88,7 @@ TEST_CASE_FIXTURE(IdleEtcdLeader, "StateChecker: exactly the keys with a lease a
 }
 
 TEST_CASE_FIXTURE(IdleEtcdLeader, "StateChecker: a Redis transaction caches the rows of its snapshot") {
-  auto& versions = const_cast<VersionAudit&>(cluster.tracer_.ledger().versions_);
+  auto& versions = const_cast<VersionAudit&>(cluster.invariants().Get<StoreInspection>().tracer().ledger().versions_);
   txn::CommitRecord record;
   record.kind = txn::CommitKind::kPut;
   record.start = Timestamp(10);

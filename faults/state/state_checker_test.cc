@@ -7,6 +7,7 @@
 #include "api/protocol/resp/redis_door.h"
 #include "api/protocol/resp/redis_visit.h"
 #include "faults/cluster/sim_cluster.h"
+#include "faults/invariants/store_inspection.h"
 #include "faults/state/state_rules.h"
 #include "faults/trace/promise_ledger.h"
 #include "pd/plan/operator_safety.h"
@@ -31,7 +32,7 @@ class InspectedCluster {
 
   /// Runs with the cluster's own checks, which must hold, until it is initialised and `is_ready`.
   void Await(const std::function<bool()>& is_ready) {
-    const auto has_come = [&] { return cluster.LookAtDisks(), cluster.initialised() && is_ready(); };
+    const auto has_come = [&] { return cluster.AfterEvent(), cluster.initialised() && is_ready(); };
     REQUIRE(world.RunUntil(has_come, seconds(120)) == sim::RunOutcome::kConditionMet);
     REQUIRE(cluster.oracle().verdict().words == "");
   }
@@ -67,7 +68,7 @@ class InspectedCluster {
     return signature;
   }
 
-  PromiseLedger& ledger() { return cluster.tracer_.ledger(); }
+  PromiseLedger& ledger() { return cluster.invariants().Get<StoreInspection>().tracer().ledger(); }
 
   sim::World world{{.choices = {.seed = 3}}};
   SimCluster cluster;
@@ -286,7 +287,7 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: safe points and timers that sta
     expected = "state-stalled/first-expiry";
   }
   cluster.OnHealed();
-  world.RunUntil([this] { return cluster.LookAtDisks(), false; }, StateRules::kFollowsWithin + seconds(20));
+  world.RunUntil([this] { return cluster.AfterEvent(), false; }, StateRules::kFollowsWithin + seconds(20));
   CHECK(Signature(cluster.oracle()) == expected);
 }
 
@@ -294,7 +295,7 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: a leak fails the run at the sto
   const Admission::Ticket leaked(data().admission(), {.region = kFirstRegion, .bytes = 100});
   const Duration busy_until = world.LoopBusyUntil(NodeIdOf(kStore));
   world.RunUntil([&] { return world.LoopBusyUntil(NodeIdOf(kStore)) != busy_until; }, seconds(10));
-  cluster.LookAtDisks();
+  cluster.AfterEvent();
   CHECK(cluster.oracle().verdict().words ==
         "store 1: admitted-bytes is 100, but nothing is in progress that could release it");
 }
@@ -304,7 +305,7 @@ TEST_CASE_FIXTURE(InspectedStore, "LateRequestInvariant: a store serves what wai
   const auto put_while_paused = [&] {
     world.PauseFor(NodeIdOf(kStore), seconds(3));
     world.Schedule(world.Now() + milliseconds(2990), "put", [&] { cluster.RunOnOperator("put", put); });
-    world.RunUntil([&] { return cluster.LookAtDisks(), false; }, seconds(30));
+    world.RunUntil([&] { return cluster.AfterEvent(), false; }, seconds(30));
     return Signature(cluster.oracle());
   };
   // Also where the pause falls within a turn of its loop.

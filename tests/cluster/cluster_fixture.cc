@@ -6,6 +6,7 @@
 #include "client/pd_client.h"
 #include "client/upgrade_client.h"
 #include "faults/cluster/sim_cluster.h"
+#include "faults/invariants/store_inspection.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 #include "runtime/stream.h"
@@ -91,7 +92,7 @@ Cluster::Cluster(const faults::ClusterShape& shape, const sim::WorldOptions& wor
 }
 
 Cluster::~Cluster() {
-  simulated_->LookAtDisks();
+  simulated_->AfterEvent();
   const std::vector<std::string> violations = watch().violations();
   ORRERY_ASSERT_THAT(violations.empty() != expects_violation_,
                      violations.empty() ? "no invariant was broken" : violations[0]);
@@ -103,7 +104,7 @@ void Cluster::ExpectExit(StoreId store, StatusCode code) {
 }
 
 void Cluster::ExpectForgedRequests() {
-  simulated_->ExpectForgedRequests();
+  simulated_->invariants().Get<faults::StoreInspection>().tracer().ExemptAllKeys();
 }
 
 Cluster::Watch Cluster::watch() const {
@@ -168,7 +169,7 @@ bool Cluster::RunParts(const std::vector<Part>& parts, Duration limit) {
     });
   }
   const auto ended = [&] {
-    simulated_->LookAtDisks();
+    simulated_->AfterEvent();
     return running == 0;
   };
   if (world_->RunUntil(ended, limit) == sim::RunOutcome::kConditionMet) return true;

@@ -77,7 +77,7 @@ class Cluster {
   ~Cluster();
   void ExpectViolation() { expects_violation_ = true; }
   void ExpectExit(StoreId store, StatusCode code);
-  /// As SimCluster::ExpectForgedRequests.
+  /// For tests whose clients make up timestamps and outcomes: from now on VersionAudit reports nothing.
   void ExpectForgedRequests();
 
   /// What a client did: runs as a fiber of the client node until it returns. False, and killed, if it did

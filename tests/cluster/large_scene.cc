@@ -95,7 +95,7 @@ Status LargeScene::Set(const std::map<std::string, std::string>& settings) {
 
 Status LargeScene::Await(const std::string& what, Duration limit, const std::function<bool()>& is_done) {
   const auto check_invariants = [this] {
-    cluster_.simulated().LookAtDisks();
+    cluster_.simulated().AfterEvent();
     return false;
   };
   const Duration until = cluster_.world().Now() + limit;
