@@ -20,41 +20,41 @@ add_subdirectory(explain)
 # The safety invariants of replicas, for simulated runs and for story tests alike.
 orrery_library(orrery_oracles
   SOURCES
-    cluster/cluster_sight.cc invariants/ciphertext_invariant.cc invariants/durability_oracle.cc invariants/log_durability.cc invariants/oracles.cc
+    cluster/electorate.cc invariants/ciphertext_invariant.cc invariants/durability_oracle.cc invariants/log_durability.cc invariants/oracles.cc
     invariants/raft_laws.cc invariants/read_law.cc invariants/region_laws.cc
   LIBRARIES orrery_kv_api orrery_region orrery_sim orrery_violation_mark)
 
 # A cluster in the simulated world, what breaks it, and what judges it.
 orrery_library(orrery_faults
   SOURCES
-    cluster/client_host.cc cluster/operation_feed.cc cluster/region_budget.cc cluster/region_tap.cc cluster/sim_cluster.cc
+    cluster/client_host.cc cluster/operation_feed.cc cluster/region_budget.cc cluster/answer_tap.cc cluster/sim_cluster.cc
     cluster/sim_cluster_access.cc cluster/sim_cluster_compare.cc cluster/sim_cluster_damage.cc cluster/sim_cluster_placement.cc
-    cluster/sim_cluster_progress.cc cluster/steady_writer.cc cluster/stream_tap.cc
+    cluster/sim_cluster_progress.cc cluster/steady_writer.cc
     inject/disk_crashes.cc
     inject/anchor_watch.cc inject/fault_executor.cc inject/fault_executor_network.cc inject/fault_executor_node.cc
     inject/fault_replay.cc inject/fault_resolver.cc inject/garbage.cc inject/low_memory.cc inject/message_filters.cc
-    inject/failing_calls.cc inject/nemesis.cc inject/port_stranger.cc inject/region_operator.cc inject/short_timeouts.cc
+    inject/failing_calls.cc inject/frozen_faults.cc inject/nemesis.cc inject/port_stranger.cc inject/region_operator.cc inject/short_timeouts.cc
     inject/stranger.cc inject/table_rot.cc inject/maintenance_operator.cc invariants/maintenance_invariant.cc
-    invariants/availability_law.cc invariants/catch_up_law.cc invariants/failed_write_law.cc invariants/liveness_watch.cc
+    invariants/failed_write_law.cc invariants/operation_bound.cc
     invariants/cluster_clock_invariant.cc invariants/membership_law.cc invariants/outcome_watch.cc invariants/unknown_law.cc
-    invariants/memory_invariant.cc invariants/slow_store_invariant.cc invariants/snapshot_cost_invariant.cc invariants/request_invariant.cc invariants/trouble_log.cc
+    invariants/memory_invariant.cc invariants/slow_store_invariant.cc invariants/snapshot_cost_invariant.cc invariants/trouble_log.cc
     invariants/disk_invariants.cc invariants/invariant_list.cc invariants/stop_permit_invariant.cc
     history/application.cc history/archivist.cc history/feed_copy.cc history/history_drill.cc history/lineage.cc
     joining/joining_drill.cc joining/machines.cc
     recovery/backup_drill.cc recovery/offline_tool.cc recovery/recovered_cluster.cc recovery/recovery_drill.cc
     recovery/write_ledger.cc
-    run/client_setup.cc run/determinism.cc run/findings.cc
+    run/client_runner.cc run/client_setup.cc run/liveness_phases.cc run/determinism.cc run/findings.cc
     run/recording.cc run/replay_verdict.cc run/signature.cc run/simulation.cc run/simulation_report.cc
     run/cost_meter.cc run/final_drain.cc run/rest_check.cc cluster/sim_observer.cc scenario/run_plan.cc
   LIBRARIES orrery_tikv_network orrery_capsule orrery_oracles orrery_process orrery_recovery orrery_server orrery_sim orrery_tracer
     nlohmann_json::nlohmann_json)
 orrery_test(orrery_faults_test
   SOURCES
-    cluster/region_budget_test.cc cluster/region_tap_test.cc cluster/sim_cluster_test.cc
+    cluster/electorate_test.cc cluster/region_budget_test.cc cluster/answer_tap_test.cc cluster/sim_cluster_test.cc
     inject/drawn_sites_test.cc inject/fault_resolver_test.cc inject/garbage_test.cc inject/message_filters_test.cc
-    invariants/ciphertext_invariant_test.cc invariants/failed_write_law_test.cc invariants/liveness_laws_test.cc invariants/liveness_watch_test.cc
+    invariants/ciphertext_invariant_test.cc invariants/failed_write_law_test.cc invariants/cluster_clock_invariant_test.cc invariants/operation_bound_test.cc
     invariants/membership_law_test.cc invariants/oracles_test.cc invariants/raft_laws_test.cc invariants/read_law_test.cc
-    invariants/region_laws_test.cc invariants/request_invariant_test.cc invariants/unknown_law_test.cc
+    invariants/region_laws_test.cc invariants/unknown_law_test.cc
     run/capsule_replay_test.cc run/cost_meter_test.cc run/signature_test.cc
     invariants/log_durability_test.cc scenario/run_plan_test.cc
   LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_faults)

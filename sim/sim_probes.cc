@@ -33,7 +33,7 @@ bool SimProbes::Buggify(const char* site, double probability) {
   if (!state.active) return false;
   ++state.visits;
   if (!Choices::Falls(choices_.Word(ChoiceStream::kBuggify, state.hash, state.visits), probability)) return false;
-  if (ended_.contains(std::string_view(site))) return false;
+  if (ended_.contains(kEverySite) || ended_.contains(std::string_view(site))) return false;
   bends_.Add(site, node_);
   return true;
 }

@@ -47,6 +47,9 @@ class ProbeCounts {
   std::unordered_map<std::string_view, ProbeSighting> counts_;
 };
 
+/// Stands for all Buggify sites among those that have ended.
+constexpr std::string_view kEverySite = "*";
+
 using SiteNames = std::set<std::string, std::less<>>;
 
 /// What one actor sees as its Probes. Hits are counted per run; Buggify is a function of

@@ -14,7 +14,7 @@ constexpr uint64_t kSmallSizeMax = 3;
 SimSizes::SimSizes(World& world) : world_(world), any_(world.choices().BuggifyActive("size.any")) {}
 
 size_t SimSizes::SizeAt(const char* site) {
-  if (!any_ || world_.Now() % kSizePeriod >= kSmallPartOfPeriod) return 0;
+  if (!any_ || world_.Now() % kSizePeriod >= kSmallPartOfPeriod || world_.HaveAllSitesEnded()) return 0;
   const auto [drawn, is_new] = drawn_.try_emplace(site, 0);
   const Choices& choices = world_.choices();
   if (is_new && choices.BuggifyActive(site)) {

@@ -75,6 +75,10 @@ void World::EndBuggifySite(std::string_view site) {
   core_->ended_sites.emplace(site);
 }
 
+bool World::HaveAllSitesEnded() const {
+  return core_->ended_sites.contains(kEverySite);
+}
+
 void World::CrashAtDiskMutation(NodeId node, uint64_t k, CrashKind kind) {
   Find(*core_, node).CrashAtDiskMutation(k, kind);
 }

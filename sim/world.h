@@ -90,8 +90,9 @@ class World {
   /// Processes that boot from now on hand every engine that they open to `wrapper`, which may be null and outlives
   /// them.
   void WrapEngines(EngineWrapper* wrapper);
-  /// From now on no process takes the unusual path at this Buggify site.
+  /// From now on no process takes the unusual path at this Buggify site, which may be kEverySite.
   void EndBuggifySite(std::string_view site);
+  bool HaveAllSitesEnded() const;
   /// FreshNow() runs ahead no more: processes are not paused within turns from now on.
   void EndFreshJumps() { EndBuggifySite("sim.clock.fresh_jump"); }
   /// Crash, if up, then Boot.

@@ -36,7 +36,7 @@ enum class RefusalCause : uint8_t {
 /// How one operation ended. It has no default, so that success must be stated.
 class OperationOutcome {
  public:
-  /// A refusal and a skipped operation are neither a success nor a failure to the availability invariants. An
+  /// The availability invariant accepts a refusal and a skipped operation as it does a success. An
   /// unexplained outcome counts as failed, and breaks the workload's verdict.
   enum class Kind : uint8_t { kAcknowledged, kRefused, kFailed, kUnknown, kSkipped, kUnexplained };
 
@@ -88,8 +88,8 @@ class OutcomeTally {
   Status unexplained_;
 };
 
-/// For a refusal that depends on state which the workload cannot see. It becomes a failure, which the availability
-/// invariants must excuse as they do a timeout.
+/// For a refusal that depends on state which the workload cannot see. It becomes a failure, so the operation is
+/// repeated once the faults have stopped changing.
 inline Status AsFailure(const Status& refusal) {
   return refusal.ok() ? refusal : Status(StatusCode::kUnavailable, refusal.ToString());
 }

@@ -10,7 +10,7 @@
 namespace orrery {
 
 Deadline RecordingWorkload::OperationDeadline(const WorkloadClient& client) const {
-  return Deadline::After(client.runtime.clock.Now(), options_.operation_timeout);
+  return Deadline::After(client.runtime.clock.Now(), client.TimeoutOr(options_.operation_timeout));
 }
 
 Bytes RecordingWorkload::Key(std::string_view kind, uint64_t number) const {

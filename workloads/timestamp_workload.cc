@@ -28,7 +28,7 @@ Operation TimestampWorkload::Draw(uint32_t, Random random) const {
 
 void TimestampWorkload::Run(WorkloadClient& client, const Operation& operation) {
   ORRERY_ASSERT(client.pd != nullptr);
-  const Deadline deadline = Deadline::After(client.runtime.clock.Now(), options_.operation_timeout);
+  const Deadline deadline = Deadline::After(client.runtime.clock.Now(), client.TimeoutOr(options_.operation_timeout));
   const uint64_t count = std::max<uint64_t>(operation.detail, 1);
   const bool ids = operation.kind == OperationKind::kTakeIds;
   const Status taken = ids ? TakeIds(client, count, deadline) : TakeTimestamps(client, count, deadline);

@@ -7,10 +7,6 @@
 
 namespace orrery {
 
-Instant WorkloadClient::WaitedUntil() const {
-  return transactions == nullptr ? idle_until : std::max(idle_until, transactions->blocked_at());
-}
-
 Status WorkloadOptions::Validate() const {
   ORRERY_RETURN_IF_ERROR(CheckRange<uint32_t>("clients", clients, 1, 1000));
   ORRERY_RETURN_IF_ERROR(CheckRange<uint32_t>("keys", keys, 1, 10000));

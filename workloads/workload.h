@@ -36,6 +36,7 @@ struct WorkloadClient {
   PdClient* pd = nullptr;                     ///< Null where the cluster has no placement driver.
   TransactionClient* transactions = nullptr;  ///< Likewise.
   Instant idle_until = Instant::Min();        ///< Until then it stands still of its own accord.
+  Duration timeout_min = {};                  ///< Of its present operation, whatever the workload's options say.
   /// Old versions go within seconds after their last use: whoever finishes sees to it that they do.
   bool awaits_collection = false;
   /// The latest operation could not have been sent again, so its outcome may be unknown before its deadline.
@@ -66,8 +67,8 @@ struct WorkloadClient {
   Status ExplainIfTooOld(Status status, Deadline deadline);
   /// A kCancelled that OutcomeOf takes for a skipped operation.
   Status Skip(std::string why);
-  /// Up to when the cluster was not what kept its operations: it stood still, or waited for others' transactions.
-  Instant WaitedUntil() const;
+  /// The time that its present operation gets, given the workload's `usual` one.
+  Duration TimeoutOr(Duration usual) const { return usual < timeout_min ? timeout_min : usual; }
 };
 
 /// Sizes shared by all workloads; what a field means to a law stands with the law.
@@ -153,6 +154,8 @@ struct WorkloadInfo {
 };
 /// Every workload, in the order of `list`.
 std::vector<WorkloadInfo> AllWorkloads();
+/// Whether its operations may fail while any store is faulty, because they ask single stores or all of them.
+bool NeedsEveryStore(std::string_view workload);
 /// kNotFound lists the names there are. kInvalidArgument from the options.
 Result<std::unique_ptr<Workload>> MakeWorkload(std::string_view name, const WorkloadOptions& options);
 

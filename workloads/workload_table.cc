@@ -1,5 +1,6 @@
 // The list of all workloads.
 
+#include <algorithm>
 #include <deque>
 #include <iterator>
 
@@ -45,6 +46,7 @@ struct WorkloadRow {
   WorkloadInfo info;
   std::vector<OperationKind> kinds;
   WorkloadFactory make;
+  bool needs_every_store = false;
 };
 
 struct AddedWorkload {
@@ -65,6 +67,11 @@ WorkloadRow RowOf(std::vector<OperationKind> kinds, std::string_view law = Class
     return std::make_unique<Class>(options);
   };
   return {.info = {Class::kName, law}, .kinds = std::move(kinds), .make = make};
+}
+
+WorkloadRow WithEveryStore(WorkloadRow row) {
+  row.needs_every_store = true;
+  return row;
 }
 
 template <size_t kVariant>
@@ -117,9 +124,9 @@ std::vector<WorkloadRow> BuiltInWorkloads() {
       RowOf<ShardsWorkload>({kScatter}, ShardsWorkload::kInvariant),
       RowOf<EtcdWorkload>({kGet, kRecall, kPut, kDelete, kSwap, kHold, kReadAll, kInspect, kBackUp, kTransact},
                           EtcdWorkload::kInvariant),
-      RowOf<UpgradeWorkload>({kInspect, kAdvance}),
-      RowOf<AccessWorkload>({kSwitch, kSuspend, kReadAll, kGet, kPut, kTransact, kReadGroup, kResolve, kAdd, kInspect,
-                             kAdvance, kLookUp, kImport, kWriteGroup, kHold}),
+      WithEveryStore(RowOf<UpgradeWorkload>({kInspect, kAdvance})),
+      WithEveryStore(RowOf<AccessWorkload>({kSwitch, kSuspend, kReadAll, kGet, kPut, kTransact, kReadGroup, kResolve,
+                                            kAdd, kInspect, kAdvance, kLookUp, kImport, kWriteGroup, kHold})),
   };
 }
 
@@ -152,6 +159,11 @@ std::vector<OperationKind> OperationKindsOf(std::string_view workload) {
     if (row.info.name == workload) return std::move(row.kinds);
   }
   return {};
+}
+
+bool NeedsEveryStore(std::string_view workload) {
+  return std::ranges::any_of(
+      BuiltInWorkloads(), [&](const WorkloadRow& row) { return row.info.name == workload && row.needs_every_store; });
 }
 
 Result<std::unique_ptr<Workload>> MakeWorkload(std::string_view name, const WorkloadOptions& options) {

@@ -37,17 +37,6 @@ RpcEnvironment EnvironmentOver(Network& network, Runtime& runtime) {
                         .random = usual.random};
 }
 
-Runtime WithStreams(Runtime& runtime, StreamTransport& streams) {
-  return {runtime.scheduler, runtime.domain, runtime.clock,   runtime.random, runtime.network,
-          streams,           runtime.disk,   runtime.offload, runtime.rocks,  runtime.addresses,
-          runtime.probes,    runtime.log,    runtime.process};
-}
-
-std::function<NodeId()> FirstHopOf(const TikvNetwork* network) {
-  if (network == nullptr) return nullptr;
-  return [network] { return network->last_hop(); };
-}
-
 std::unique_ptr<GrpcPdGateway> MakePdGateway(Runtime& runtime, const std::vector<StoreId>& members,
                                              const TikvNetwork::AddressesOf& addresses_of,
                                              std::string TikvAddresses::*endpoint) {
@@ -75,11 +64,8 @@ ClientHost::ClientHost(Runtime& runtime, const std::vector<StoreId>& drivers, co
 ClientHost::ClientHost(Runtime& runtime, const std::vector<StoreId>& drivers, TikvNetwork::AddressesOf tikv_doors,
                        ClientOptions raw, ClientOptions transactional)
     : tikv_(tikv_doors == nullptr ? nullptr : std::make_unique<TikvNetwork>(runtime, tikv_doors)),
-      tap_(
-          tikv_ == nullptr ? runtime.network : *tikv_, [&clock = runtime.clock] { return clock.Now(); },
-          FirstHopOf(tikv_.get())),
-      streams_(runtime.streams, tap_),
-      runtime_(WithStreams(runtime, streams_)),
+      tap_(tikv_ == nullptr ? runtime.network : *tikv_),
+      runtime_(runtime),
       pd_gateway_(MakePdGateway(runtime_, drivers, tikv_doors, &TikvAddresses::placement)),
       pd_v1_gateway_(MakePdGateway(runtime_, drivers, tikv_doors, &TikvAddresses::placement_v1)),
       pd_v1_raw_gateway_(MakePdGateway(runtime_, drivers, tikv_doors, &TikvAddresses::placement_v1_raw)),

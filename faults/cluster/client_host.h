@@ -8,8 +8,7 @@
 #include "client/kv_client.h"
 #include "client/pd_client.h"
 #include "client/transaction.h"
-#include "faults/cluster/region_tap.h"
-#include "faults/cluster/stream_tap.h"
+#include "faults/cluster/answer_tap.h"
 #include "runtime/base/function_ref.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/node.h"
@@ -50,7 +49,7 @@ class ClientHost final : public Node {
   /// Serves only where the stores have a placement driver.
   TransactionClient& transactions() { return transactions_; }
 
-  const RegionTap& tap() const { return tap_; }
+  const AnswerTap& tap() const { return tap_; }
   /// How many requests have left by TiKV's protocol.
   uint64_t tikv_requests() const { return tikv_ == nullptr ? 0 : tikv_->sent(); }
 
@@ -69,9 +68,8 @@ class ClientHost final : public Node {
              ClientOptions raw, ClientOptions transactional);
 
   std::unique_ptr<TikvNetwork> tikv_;
-  RegionTap tap_;
-  StreamTap streams_;
-  Runtime runtime_;  ///< With `streams_`.
+  AnswerTap tap_;
+  Runtime& runtime_;
   std::unique_ptr<GrpcPdGateway> pd_gateway_;
   std::unique_ptr<GrpcPdGateway> pd_v1_gateway_;
   std::unique_ptr<GrpcPdGateway> pd_v1_raw_gateway_;

@@ -4,7 +4,8 @@
 #include <set>
 #include <span>
 
-#include "faults/cluster/cluster_sight.h"
+#include "faults/cluster/electorate.h"
+#include "runtime/base/time.h"
 
 namespace orrery::faults {
 

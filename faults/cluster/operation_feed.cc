@@ -4,13 +4,17 @@
 
 namespace orrery::faults {
 
-std::optional<OperationEntry> DrawnFeed::Next(Duration now) {
+std::optional<OperationEntry> DrawnFeed::Next(Duration now, const Pace& pace) {
+  // Longer pauses would prolong the phases that wait for a few operations of each client.
+  constexpr Duration kLatePauseMax = seconds(1);
   const uint64_t ordinal = ++ordinal_;
   Random pauses = random_.Split("pauses").Split(ordinal);
   const Duration pause(ordinal == 1 ? 0 : pauses.Between(pause_.low.count(), pause_.high.count()));
-  if (now + pause >= safety_) return std::nullopt;
-  OperationEntry entry{.client = client_, .start = now + pause};
-  entry.operation = workload_.Draw(client_, random_.Split(ordinal));
+  if (now + pause >= safety_ && !pace.outlasts_faults) return std::nullopt;
+  OperationEntry entry{.client = client_, .start = std::min(now + pause, std::max(now, safety_) + kLatePauseMax)};
+  if (pace.have_faults_ended) entry.start = now + std::min(pause, kLatePauseMax) + pace.rest;
+  if (!pace.repeats) drawn_by_ = ordinal;
+  entry.operation = workload_.Draw(client_, random_.Split(drawn_by_));
   entry.operation.ordinal = ordinal;
   return entry;
 }
@@ -23,7 +27,7 @@ ListedFeed::ListedFeed(const CapsuleWorkload& workload, uint32_t client) {
   left_ = std::span(first, last);
 }
 
-std::optional<OperationEntry> ListedFeed::Next(Duration) {
+std::optional<OperationEntry> ListedFeed::Next(Duration, const Pace&) {
   if (left_.empty()) return std::nullopt;
   const OperationEntry entry = left_.front();
   left_ = left_.subspan(1);

@@ -13,21 +13,29 @@ namespace orrery::faults {
 /// What one client of a workload does next, drawn from the seed or read from a capsule.
 class OperationFeed {
  public:
+  /// What the run asks of the next operation. A capsule's list already reflects it.
+  struct Pace {
+    bool outlasts_faults = false;  ///< False: no operation begins after the safety phase.
+    bool have_faults_ended = false;
+    bool repeats = false;  ///< It does what the last one did.
+    Duration rest{};       ///< The shortest pause before it, once the faults have ended.
+  };
+
   virtual ~OperationFeed() = default;
 
   /// The next operation and when it may begin; nullopt: there is none any more. `now` is on the client's clock since it
   /// began to work.
-  virtual std::optional<OperationEntry> Next(Duration now) = 0;
+  virtual std::optional<OperationEntry> Next(Duration now, const Pace& pace) = 0;
 };
 
-/// Draws operations by (client, ordinal), with pauses between them, as long as they begin within the safety phase.
+/// Draws operations by (client, ordinal), with pauses between them.
 class DrawnFeed final : public OperationFeed {
  public:
   /// `workload` outlives the feed.
   DrawnFeed(const Workload& workload, const WorkloadPlan& plan, uint32_t client, Random random, Duration safety)
       : workload_(workload), pause_(plan.pause), client_(client), random_(random), safety_(safety) {}
 
-  std::optional<OperationEntry> Next(Duration now) override;
+  std::optional<OperationEntry> Next(Duration now, const Pace& pace) override;
 
  private:
   const Workload& workload_;
@@ -36,6 +44,7 @@ class DrawnFeed final : public OperationFeed {
   Random random_;
   Duration safety_;
   uint64_t ordinal_ = 0;
+  uint64_t drawn_by_ = 0;  ///< The ordinal from which the last operation was drawn.
 };
 
 /// Hands out the operations that a capsule lists for a client, in their order.
@@ -44,7 +53,7 @@ class ListedFeed final : public OperationFeed {
   /// `workload` outlives the feed.
   ListedFeed(const CapsuleWorkload& workload, uint32_t client);
 
-  std::optional<OperationEntry> Next(Duration now) override;
+  std::optional<OperationEntry> Next(Duration now, const Pace& pace) override;
 
  private:
   std::span<const OperationEntry> left_;

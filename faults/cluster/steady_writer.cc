@@ -1,8 +1,8 @@
 #include "faults/cluster/steady_writer.h"
 
 #include <iterator>
-#include <limits>
 
+#include "faults/invariants/operation_bound.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
@@ -32,17 +32,18 @@ void SteadyWriter::Start() {
 }
 
 void SteadyWriter::Run(ClientHost& host) {
-  const AvailabilityLaw::Client self{SimCluster::ClientNode(0), std::numeric_limits<uint64_t>::max()};
+  OperationBound& bound = cluster_.invariants().Get<OperationBound>();
+  OperationBound::Client& self = bound.Add({.name = "the steady writer", .process = SimCluster::ClientNode(0)});
   Clock& clock = host.runtime().clock;
   for (uint64_t ordinal = 1; !stopping_; ++ordinal) {
-    watch_.OnAsked(self, {.tap = &host.tap()});
+    bound.OnBegin(self, {.ordinal = ordinal, .kind = OperationKind::kPut, .key = ordinal % kKeys});
     const Status status = host.kv().Put(NumberedKey("steady", ordinal % kKeys), MakeValue(ordinal, pace_.value_bytes),
                                         Deadline::After(clock.Now(), kPatience));
-    watch_.OnAnswered(self, status.ok());
+    bound.OnEnd(self, !status.ok());
     if (status.ok()) ++written_;
     host.runtime().scheduler.SleepUntil(clock.Now() + pace_.pause);
   }
-  watch_.OnLeft(self);
+  self.has_left = true;
   idle_ = true;
 }
 

@@ -1,7 +1,6 @@
 #pragma once
 
 #include "faults/cluster/sim_cluster.h"
-#include "faults/invariants/liveness_watch.h"
 #include "runtime/base/random.h"
 
 namespace orrery::faults {
@@ -16,9 +15,8 @@ class SteadyWriter {
   };
   static Pace DrawPace(Random random);
 
-  /// All references outlive the writer, which outlives the world's run.
-  SteadyWriter(SimCluster& cluster, LivenessWatch& watch, const Pace& pace)
-      : cluster_(cluster), watch_(watch), pace_(pace) {}
+  /// `cluster` outlives the writer, which outlives the world's run.
+  SteadyWriter(SimCluster& cluster, const Pace& pace) : cluster_(cluster), pace_(pace) {}
   SteadyWriter(const SteadyWriter&) = delete;
   SteadyWriter& operator=(const SteadyWriter&) = delete;
 
@@ -33,7 +31,6 @@ class SteadyWriter {
   void Run(ClientHost& host);
 
   SimCluster& cluster_;
-  LivenessWatch& watch_;
   Pace pace_;
   bool stopping_ = false;
   bool idle_ = true;

@@ -2,8 +2,8 @@
 
 #include <fmt/core.h>
 
-#include "faults/inject/faulty_sites.h"
 #include "faults/inject/low_memory.h"
+#include "sim/sim_probes.h"
 
 namespace orrery::faults {
 namespace {
@@ -102,7 +102,7 @@ void FaultExecutor::StopAndHeal() {
   stopped_ = true;
   regions_.Stop();
   world_.HealNetwork();
-  for (const std::string_view site : kFaultySites) world_.EndBuggifySite(site);
+  world_.EndBuggifySite(sim::kEverySite);
   world_.SetNetworkOptions(calm_network_);
   for (const StoreId store : cluster_.stores()) {
     const NodeId node = NodeIdOf(store);
@@ -115,6 +115,19 @@ void FaultExecutor::StopAndHeal() {
     cluster_.HoldDown(store, false);
     cluster_.EnsureUp(store);
     cluster_.AskToReplaceDamaged(store);
+  }
+}
+
+void FaultExecutor::Freeze(const std::vector<FaultEntry>& faults) {
+  ORRERY_ASSERT(stopped_);
+  for (const FaultEntry& fault : faults) {
+    // A damaged store may be down already, and then only has to stay so.
+    const Status begun =
+        fault.kind == FaultKind::kKill ? CrashForAWhile(fault, sim::CrashKind::kProcessKill) : Perform(fault);
+    if (!begun.ok()) continue;  // The store has ended in the very moment of its start.
+    const std::string words = Describe(fault);
+    world_.RecordNote("nemesis", Hash64(words), words);
+    cluster_.invariants().OnFault(fault);
   }
 }
 

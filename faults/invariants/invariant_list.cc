@@ -3,9 +3,12 @@
 #include "faults/invariants/clock_watch.h"
 #include "faults/invariants/disk_invariants.h"
 #include "faults/invariants/memory_invariant.h"
+#include "faults/invariants/operation_bound.h"
+#include "faults/invariants/outcome_watch.h"
 #include "faults/invariants/slow_store_invariant.h"
 #include "faults/invariants/snapshot_cost_invariant.h"
 #include "faults/invariants/store_inspection.h"
+#include "faults/invariants/trouble_log.h"
 
 namespace orrery::faults {
 namespace {
@@ -74,8 +77,14 @@ std::vector<InvariantRow> InvariantRows() {
       {MakeInvariant<SlowStoreInvariant>, {{"slow-leader", "A slow store hands its leaderships over"}}},
       {MakeInvariant<SnapshotCostInvariant>,
        {{"snapshot-sent-once", "Without losses, a snapshot takes at most 1.1 times its size in traffic"}}},
+      {MakeInvariant<TroubleLog>, {}},
+      {MakeInvariant<OutcomeWatch>,
+       {{"needless-unknown", "An outcome is called unknown only for a write that was sent, and only at its deadline"}}},
+      {MakeInvariant<OperationBound>,
+       {{"unavailable", "Once the faults stop changing, every operation succeeds or is rightly refused within 15 s"}}},
       {nullptr,
-       {{"membership-kept", "A completed change of members stands until the operator begins another"},
+       {{"not-caught-up", "While the faults are frozen, healthy replicas apply all that was committed before"},
+        {"membership-kept", "A completed change of members stands until the operator begins another"},
         {"sound-store-kept", "A store gives up its data only if that is damaged"},
         {"repair-keeps-majority", "No store leaves for a repair while a region needs it"},
         {"stop-keeps-majority", "A store is allowed to stop only if every group has a majority without it"},

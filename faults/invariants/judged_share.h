@@ -6,7 +6,7 @@
 
 namespace orrery::faults {
 
-/// Counts how often a liveness invariant was checked, as opposed to being excused by a fault.
+/// Counts how often a liveness invariant was checked, as opposed to falling into the phase of changing faults.
 struct JudgedShare {
   uint64_t judged = 0;
   uint64_t total = 0;
@@ -22,17 +22,12 @@ struct JudgedShare {
   }
 };
 
-/// "the availability checks covered 91 % of the replicas' time, 69 % of the operations for failures"; empty if nothing
-/// was counted.
+/// "the availability checks covered 12 % of the operations"; empty if nothing was counted.
 inline std::string ToString(const std::map<std::string, JudgedShare>& shares) {
-  std::string text;
-  for (const auto& [name, share] : shares) {
-    if (share.total == 0) continue;
-    text += text.empty() ? "the availability checks covered " : ", ";
-    text += std::to_string(100 * share.judged / share.total) + " % ";
-    text += name == "catch_up" ? "of the replicas' time" : "of the operations for " + name;
-  }
-  return text;
+  const auto operations = shares.find("timeouts");
+  if (operations == shares.end() || operations->second.total == 0) return "";
+  return "the availability checks covered " +
+         std::to_string(100 * operations->second.judged / operations->second.total) + " % of the operations";
 }
 
 }  // namespace orrery::faults

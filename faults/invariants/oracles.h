@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "api/kv_api.h"
-#include "faults/cluster/cluster_sight.h"
+#include "faults/cluster/electorate.h"
 #include "faults/invariants/raft_laws.h"
 #include "faults/invariants/read_law.h"
 #include "faults/invariants/region_laws.h"

@@ -2,16 +2,12 @@
 
 #include <fmt/core.h>
 
-#include "faults/inject/low_memory.h"
 #include "runtime/clock.h"
 #include "runtime/network.h"
 #include "runtime/runtime.h"
 
 namespace orrery::faults {
 namespace {
-
-/// From then on, TroubleLog has it.
-constexpr Duration kTroubleSeenWithin = milliseconds(100);
 
 /// Regions forget a session ten minutes after it began, by their own clocks, and a client uses it for five.
 constexpr Duration kSessionsEndAfter = minutes(5);
@@ -22,30 +18,8 @@ NodeId ProcessOf(ClientHost& node) {
 
 }  // namespace
 
-OutcomeWatch::OutcomeWatch(SimCluster& cluster, const TroubleLog& troubles) : cluster_(cluster), troubles_(troubles) {}
-
 void OutcomeWatch::OnFault(const FaultEntry& fault) {
-  const Duration now = cluster_.world().Now();
   if (fault.kind == FaultKind::kWallStep) clock_steps_ += std::chrono::abs(Duration(fault.amount));
-  if (fault.kind == FaultKind::kResetConnections) closing_until_ = std::max(closing_until_, now);
-  if (fault.kind == FaultKind::kLowMemory && fault.amount > kRefusingPercent) {
-    closing_until_ = std::max(closing_until_, now + kTroubleSeenWithin);
-  }
-  if (fault.kind == FaultKind::kDelayedDuplicates) {
-    for (const FaultStep& step : fault.steps) resets_.insert(now + step.after);
-  }
-  if (fault.kind == FaultKind::kGracefulRestart) OnGracefulStop();
-}
-
-void OutcomeWatch::OnGracefulStop() {
-  closing_until_ = cluster_.world().Now() + StoreOptions().stop_patience;
-}
-
-Duration OutcomeWatch::LongestCalm(Duration span) const {
-  const Duration now = cluster_.world().Now();
-  const bool reset = resets_.lower_bound(now - span) != resets_.upper_bound(now);
-  return cluster_.shape().crowded() || reset || now - span <= closing_until_ ? Duration(0)
-                                                                             : troubles_.LongestCalm(now - span, now);
 }
 
 UnknownLaw::Sight OutcomeWatch::SightOf(ClientHost& node) const {

@@ -4,7 +4,7 @@
 #include <map>
 #include <string>
 
-#include "faults/cluster/cluster_sight.h"
+#include "faults/cluster/electorate.h"
 
 namespace orrery::faults {
 

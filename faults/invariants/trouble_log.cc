@@ -2,161 +2,159 @@
 
 #include <algorithm>
 
-#include "api/pd/pd_api.h"
-#include "runtime/base/assert.h"
+#include "faults/inject/low_memory.h"
+#include "sim/disk/sim_disk.h"
 
 namespace orrery::faults {
 namespace {
 
-/// A store registers, and is told the time, within a few of its heartbeats.
-constexpr Duration kMeetsDriverWithin = seconds(3);
+/// A trouble that begins and ends between two looks is shorter than anybody's patience.
+constexpr Duration kBetweenLooks = milliseconds(100);
+/// Two looks may see one turn that takes long.
+constexpr Duration kBusyMax = milliseconds(100);
+/// What a store takes to end once limits.stop_patience_ms has passed. It refuses connections from the start.
+constexpr Duration kEndsWithin = seconds(1);
+/// Stores notice a broken link within three seconds. The rest is for requests and clients that have backed off.
+constexpr Duration kBypassWithin = seconds(8);
 
-std::string_view TroubleOf(Hearing hearing) {
-  switch (hearing) {
-    case Hearing::kNot: return "cut off";
-    case Hearing::kLate: return "slow";
-    case Hearing::kWell: return "";
-  }
-  ORRERY_UNREACHABLE("hearing");
+/// After a fault: a few elections, however unlucky, and clients that find the new leader.
+Duration RecoveryOf(const RegionOptions& region) {
+  return region.tick * (4 * region.raft.election_ticks) + seconds(2);
+}
+
+/// Stores that draw their own options stay within the default.
+Duration StopsWithin(const ClusterShape& shape) {
+  const Duration usual = StoreOptions().stop_patience;
+  return shape.options_seed == 0 ? std::min(shape.options.stop_patience + kEndsWithin, usual) : usual;
 }
 
 }  // namespace
 
-void TroubleLog::Spell::Note(std::string_view trouble_now, Duration now) {
-  if (!trouble_now.empty()) {
-    if (!ill) fell = now;
-    trouble = trouble_now;
-    since = now;
+TroubleLog::TroubleLog(SimCluster& cluster) : cluster_(cluster), world_(cluster.world()) {}
+
+void TroubleLog::OnFault(const FaultEntry& fault) {
+  const Duration now = world_.Now();
+  if (fault.kind == FaultKind::kResetConnections) closing_until_ = std::max(closing_until_, now);
+  if (fault.kind == FaultKind::kLowMemory && fault.amount > kRefusingPercent) {
+    closing_until_ = std::max(closing_until_, now + kBetweenLooks);
   }
-  ill = !trouble_now.empty();
-}
-
-const TroubleLog::Spell& TroubleLog::Of(NodeId node) const {
-  const auto found = nodes_.find(node);
-  return found == nodes_.end() ? never_seen_ : found->second;
-}
-
-const TroubleLog::Spell& TroubleLog::Between(NodeId a, NodeId b) const {
-  const auto found = ways_.find(std::minmax(a, b));
-  return found == ways_.end() ? never_seen_ : found->second;
-}
-
-void TroubleLog::Look(const RegionSights& sights, const std::map<NodeId, std::string_view>& clients) {
-  ORRERY_ASSERT(!sights.empty());
-  const ClusterSight& any = sights.begin()->second;
-  NoteStores(any);
-  for (const auto& [client, ails] : clients) {
-    nodes_[client].Note(ails, any.now);
-    for (const ClusterSight::Store& store : any.stores) {
-      const NodeId node = NodeIdOf(store.id);
-      ways_[std::minmax(client, node)].Note(TroubleOf(any.hearing(client, node)), any.now);
-    }
+  if (fault.kind == FaultKind::kDelayedDuplicates) {
+    for (const FaultStep& step : fault.steps) resets_.insert(now + step.after);
   }
-  std::erase_if(regions_, [&](const auto& region) { return !sights.contains(region.first); });
-  for (const auto& [id, sight] : sights) NoteRegion(sight, regions_[id]);
-  NoteContactWithDriver(any);
-  NoteCalm(any);
+  if (fault.kind == FaultKind::kGracefulRestart) OnGracefulStop();
 }
 
-void TroubleLog::NoteStores(const ClusterSight& sight) {
-  just_fell_.clear();
-  for (const ClusterSight::Store& store : sight.stores) {
-    const NodeId node = NodeIdOf(store.id);
-    const auto [boot, is_new] = boots_.try_emplace(store.id, store.life);
-    const bool restarted = std::exchange(boot->second, store.life) != store.life;
-    Spell& own = nodes_[node];
-    if (restarted) met_driver_.erase(store.id);
-    if (restarted) own.ill = false;  // Another trouble, even right behind the last one.
-    own.Note(restarted ? "restarted" : store.ails, sight.now);
-    if (own.ill && own.fell == sight.now) just_fell_.insert(store.id);
-    for (const ClusterSight::Store& other : sight.stores) {
-      if (other.id <= store.id) continue;
-      Spell& way = ways_[{node, NodeIdOf(other.id)}];
-      way.Note(TroubleOf(sight.hearing(node, NodeIdOf(other.id))), sight.now);
-      if (way.ill && way.fell == sight.now) just_fell_.insert({store.id, other.id});
-    }
-  }
+void TroubleLog::OnGracefulStop() {
+  closing_until_ = world_.Now() + StoreOptions().stop_patience;
 }
 
-void TroubleLog::NoteRegion(const ClusterSight& sight, RegionLog& region) {
-  const bool changed = !region.electorate.members.empty() && !(sight.electorate == region.electorate);
-  if (changed || region.electorate.members.empty()) region.electorate = sight.electorate;
-  const std::string_view transfer = sight.transferring ? "leadership handed over" : "";
-  region.voters.Note(changed ? "voters changed" : transfer, sight.now);
-  region.needs_all.Note(sight.needs_all, sight.now);
-  if (just_fell_.contains(sight.leader)) region.lost[sight.leader] = sight.now;
-  std::set<StoreId> helpers;
-  bool leads = false;
-  for (const ClusterSight::Store& store : sight.stores) {
-    if (!sight.electorate.members.contains(store.id)) continue;
-    region.behind[store.id].Note(store.behind ? "behind" : "", sight.now);
-    const NodeId node = NodeIdOf(store.id);
-    if (Of(node).ill || store.behind || Between(node, NodeIdOf(sight.leader)).ill) continue;
-    helpers.insert(store.id);
-    leads = leads || (store.id == sight.leader && store.leads);
-  }
-  const bool served = leads && !sight.transferring && sight.electorate.IsQuorum(helpers);
-  if (served) region.server = sight.leader;
-  const auto touched = [&] {
-    const Duration last = LastTrouble(sight.electorate.members);
-    return region.unserved.ill || sight.transferring || (last > Duration(0) && sight.now - last <= recovery_);
-  };
-  region.unserved.Note(!served && touched() ? "no healthy leader of a healthy quorum" : "", sight.now);
+void TroubleLog::AfterEvent() {
+  const Duration now = world_.Now();
+  if (now < next_look_ || !cluster_.initialised()) return;
+  next_look_ = now + kBetweenLooks;
+  // Each of the three remembers something for its next look, so all must be asked.
+  const bool stores = IsAnyStoreInTrouble();
+  const bool links = IsAnyLinkInTrouble();
+  const bool clients = IsAnyClientInTrouble();
+  if (!stores && !links && !clients) return;
+  if (now > calm_from_) calms_.emplace_back(calm_from_, now);
+  calm_from_ = now + RecoveryOf(cluster_.shape().options.region);
 }
 
-void TroubleLog::NoteContactWithDriver(const ClusterSight& sight) {
-  const auto driver = regions_.find(kPdRegion);
-  if (driver == regions_.end()) return;
-  for (const ClusterSight::Store& store : sight.stores) {
-    const NodeId node = NodeIdOf(store.id);
-    const Duration hindered =
-        std::max({Of(node).since, driver->second.unserved.since, Between(node, NodeIdOf(driver->second.server)).since});
-    if (sight.now - hindered > kMeetsDriverWithin) met_driver_.insert(store.id);
-  }
-}
-
-void TroubleLog::NoteCalm(const ClusterSight& sight) {
-  const auto is_troubled = [&](const ClusterSight::Store& store) {
-    const auto needs_it = [&](const auto& region) { return region.second.electorate.members.contains(store.id); };
-    return Of(NodeIdOf(store.id)).ill && (store.awake || std::ranges::any_of(regions_, needs_it));
-  };
-  const auto is_now = [&](const auto& entry) { return entry.second.ill && entry.second.since == sight.now; };
-  const auto is_client_now = [&](const auto& entry) { return IsClientNode(entry.first) && is_now(entry); };
-  if (std::ranges::none_of(sight.stores, is_troubled) && std::ranges::none_of(ways_, is_now) &&
-      std::ranges::none_of(nodes_, is_client_now)) {
-    return;
-  }
-  if (sight.now > calm_from_) calms_.emplace_back(calm_from_, sight.now);
-  calm_from_ = sight.now + recovery_;
-}
-
-Duration TroubleLog::LastTrouble(const std::set<StoreId>& stores) const {
-  return LastNewTrouble(stores, Duration::max());
-}
-
-Duration TroubleLog::LastNewTrouble(const std::set<StoreId>& stores, Duration noticed_within) const {
-  Duration last{};
-  const auto note = [&](const Spell& spell) {
-    last = std::max(last, spell.fell + std::min(spell.since - spell.fell, noticed_within));
-  };
-  for (auto store = stores.begin(); store != stores.end(); ++store) {
-    note(Of(NodeIdOf(*store)));
-    for (auto other = std::next(store); other != stores.end(); ++other)
-      note(Between(NodeIdOf(*store), NodeIdOf(*other)));
-  }
-  return last;
-}
-
-Duration TroubleLog::LastTrouble(NodeId client, const std::set<StoreId>& stores) const {
-  Duration last = Of(client).since;
-  for (const StoreId store : stores) last = std::max(last, Between(client, NodeIdOf(store)).since);
-  return last;
-}
-
-Duration TroubleLog::LongestCalm(Duration begin, Duration end) const {
+Duration TroubleLog::LongestCalm(Duration span) const {
+  const Duration end = world_.Now();
+  const Duration begin = end - span;
+  const bool was_reset = resets_.lower_bound(begin) != resets_.upper_bound(end);
+  if (cluster_.shape().crowded() || was_reset || begin <= closing_until_) return Duration(0);
   Duration longest = end - std::max(begin, calm_from_);
   for (const auto& [from, to] : calms_) longest = std::max(longest, std::min(to, end) - std::max(from, begin));
   return longest;
+}
+
+bool TroubleLog::IsAnyStoreInTrouble() {
+  bool is_any = false;
+  for (const StoreId store : cluster_.stores()) {
+    const NodeId node = NodeIdOf(store);
+    const uint64_t boot = world_.BootCount(node);
+    const bool has_restarted = std::exchange(boots_.try_emplace(store, boot).first->second, boot) != boot;
+    if (!has_restarted && !Ails(store)) continue;
+    if (has_restarted || world_.IsUp(node)) bypassable_since_.clear();
+    const auto needs_it = [&](RegionId id) { return cluster_.oracle().ElectorateOf(id).members.contains(store); };
+    const bool is_awake = world_.IsUp(node) && !world_.IsPaused(node);
+    is_any = is_any || is_awake || std::ranges::any_of(cluster_.Regions(), needs_it);
+  }
+  return is_any;
+}
+
+bool TroubleLog::IsAnyClientInTrouble() {
+  if (has_redis_clients_ && AreLocksAbandoned()) return true;
+  for (uint32_t i = 0; i < cluster_.shape().clients; ++i) {
+    const NodeId client = SimCluster::ClientNode(i);
+    const auto is_impaired = [&](StoreId store) { return IsImpaired(client, NodeIdOf(store)); };
+    if (IsBusy(client) || std::ranges::any_of(cluster_.stores(), is_impaired)) return true;
+  }
+  // Members that come and go while a client is away leave it with nobody to ask.
+  return std::ranges::none_of(cluster_.oracle().electorate().members,
+                              [&](StoreId store) { return cluster_.KnownToClients(store); });
+}
+
+bool TroubleLog::IsAnyLinkInTrouble() {
+  const auto earlier = std::exchange(bypassable_since_, {});
+  std::vector<NodeId> running;
+  for (const StoreId store : cluster_.stores()) {
+    if (world_.IsUp(NodeIdOf(store))) running.push_back(NodeIdOf(store));
+  }
+  bool is_any = false;
+  for (const StoreId first : cluster_.stores()) {
+    for (const StoreId second : cluster_.stores()) {
+      const NodeId a = NodeIdOf(first);
+      const NodeId b = NodeIdOf(second);
+      if (a >= b || !IsImpaired(a, b)) continue;
+      const auto could_relay = [&](NodeId relay) {
+        return relay == a || relay == b || (!IsImpaired(a, relay) && !IsImpaired(relay, b));
+      };
+      const bool is_broken = cluster_.IsFlapping(a, b) || !world_.Reachable(a, b) || !world_.Reachable(b, a);
+      Duration since = world_.Now();
+      if (is_broken && world_.IsUp(a) && world_.IsUp(b) && running.size() > 2 &&
+          std::ranges::all_of(running, could_relay)) {
+        if (const auto known = earlier.find({a, b}); known != earlier.end()) since = known->second;
+        bypassable_since_[{a, b}] = since;
+      }
+      is_any = is_any || world_.Now() - since <= kBypassWithin;
+    }
+  }
+  return is_any;
+}
+
+bool TroubleLog::Ails(StoreId store) const {
+  const NodeId node = NodeIdOf(store);
+  if (!world_.IsUp(node) || world_.IsPaused(node) || cluster_.damaged().contains(store)) return true;
+  const sim::SimDisk& disk = world_.DiskOf(node);
+  if (disk.stuck() || disk.slow() || disk.limited() || disk.reads_fail() || world_.HasDelayedJob(node)) return true;
+  if (world_.ResidentBytes(node) > kSimulatedMemoryLimit / 100 * kRefusingPercent) return true;
+  const std::optional<Duration> asked = world_.StopRequestedAt(node);
+  return (asked && world_.Now() - *asked <= StopsWithin(cluster_.shape())) || IsBusy(node);
+}
+
+bool TroubleLog::IsBusy(NodeId node) const {
+  return world_.StalledUntil(node) > world_.Now() + kBusyMax;
+}
+
+bool TroubleLog::IsImpaired(NodeId a, NodeId b) const {
+  return cluster_.IsFlapping(a, b) || world_.Impaired(a, b) || world_.Impaired(b, a);
+}
+
+bool TroubleLog::AreLocksAbandoned() {
+  const uint64_t count = world_.SightingOf("client.txn.locks_left_to_expire").count +
+                         world_.SightingOf("client.txn.commit_left_to_others").count +
+                         world_.SightingOf("client.txn.rollback_left_to_others").count;
+  const auto is_injection = [](const auto& site) {
+    return site.first.starts_with("timeout.") || site.first.starts_with("error.");
+  };
+  if (std::exchange(abandonments_, count) != count && std::ranges::any_of(world_.ProbeHits(), is_injection)) {
+    locks_expire_at_ = world_.Now() + TransactionOptions().lock_life;
+  }
+  return world_.Now() < locks_expire_at_;
 }
 
 }  // namespace orrery::faults

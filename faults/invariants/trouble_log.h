@@ -1,90 +1,57 @@
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <set>
-#include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
-#include "faults/cluster/cluster_sight.h"
+#include "faults/cluster/sim_cluster.h"
+#include "faults/invariants/invariant.h"
 
 namespace orrery::faults {
 
-/// Formats ids as "1, 3", for the message of a violation.
-template <class Id>
-std::string Names(const std::set<Id>& ids) {
-  std::string names;
-  for (const Id id : ids) names += (names.empty() ? "" : ", ") + ToString(id);
-  return names;
-}
-
-/// Records when each process, link and region was last under the effect of a fault. The liveness invariants take their
-/// excuses from here alone, so an excuse reaches only as far as the fault did, and ends with the repair. Times are on
-/// the simulator's clock.
-class TroubleLog {
+/// Records when no fault hindered any store, client or link. Workloads hold the cluster to stricter rules in such calm
+/// stretches. It checks nothing itself. Times are on the simulator's clock.
+class TroubleLog final : public Invariant {
  public:
-  /// Records since when a process, link or region has been healthy, and what was wrong before.
-  struct Spell {
-    Duration since{};  ///< The last moment of trouble.
-    Duration fell{};   ///< When that trouble began.
-    std::string_view trouble = "not looked at";
-    bool ill = false;
+  /// `cluster` outlives the log.
+  explicit TroubleLog(SimCluster& cluster);
 
-    void Note(std::string_view trouble_now, Duration now);
-  };
-  struct RegionLog {
-    Electorate electorate;
-    Spell voters;                      ///< They changed, or the operator had leadership handed over.
-    std::map<StoreId, Spell> behind;   ///< By member.
-    std::map<StoreId, Duration> lost;  ///< When each store last fell ill while it led.
-    StoreId server;                    ///< The last healthy leader of a healthy quorum.
-    /// It has had no such leader since a fault touched a member. Losing one for another reason does not count.
-    Spell unserved;
-    Spell needs_all;  ///< ClusterSight::needs_all.
-  };
+  void OnFault(const FaultEntry& fault) override;
+  void AfterEvent() override;
+  /// A store is asked to stop, by a fault or otherwise, and so closes its connections.
+  void OnGracefulStop();
+  /// Redis clients do not see the locks that a store waits for, so abandoned locks count as trouble from now on.
+  void OnRedisClient() { has_redis_clients_ = true; }
 
-  /// A fault may still cost a region its leader for `recovery` after it has ended.
-  explicit TroubleLog(Duration recovery) : recovery_(recovery) {}
-
-  /// A moment later than the last one. `clients` says why each client process cannot ask now; empty: it can.
-  /// Requires: a region.
-  void Look(const RegionSights& sights, const std::map<NodeId, std::string_view>& clients);
-
-  const Spell& Of(NodeId node) const;
-  const Spell& Between(NodeId a, NodeId b) const;
-  /// The regions of the last look.
-  const std::map<RegionId, RegionLog>& regions() const { return regions_; }
-  Duration recovery() const { return recovery_; }
-  /// The last moment at which one of `stores`, or a link between two of them, was in trouble.
-  Duration LastTrouble(const std::set<StoreId>& stores) const;
-  /// The same for the client and its links to them.
-  Duration LastTrouble(NodeId client, const std::set<StoreId>& stores) const;
-  /// The same as the first, but each trouble counts for no more than its first `noticed_within`.
-  Duration LastNewTrouble(const std::set<StoreId>& stores, Duration noticed_within) const;
-  /// Whether the store has had time to hear from the placement driver since it last started.
-  bool HasMetDriver(StoreId store) const { return met_driver_.contains(store); }
-  /// The longest stretch between `begin` and `end` in which nothing at all was in trouble, or recovering from it; not
-  /// positive if there is none. A store that is down and a member of no region is no trouble.
-  Duration LongestCalm(Duration begin, Duration end) const;
+  /// As ClusterObserver::LongestCalm. A store that is down and a member of no region is no trouble.
+  Duration LongestCalm(Duration span) const;
 
  private:
-  void NoteStores(const ClusterSight& sight);
-  void NoteRegion(const ClusterSight& sight, RegionLog& region);
-  void NoteContactWithDriver(const ClusterSight& sight);
-  void NoteCalm(const ClusterSight& sight);
+  bool IsAnyStoreInTrouble();
+  bool IsAnyClientInTrouble();
+  /// A broken link between two stores counts as working once they have had time to bypass it.
+  bool IsAnyLinkInTrouble();
+  bool Ails(StoreId store) const;
+  /// A fault keeps it busy for a while, though it is not paused.
+  bool IsBusy(NodeId node) const;
+  bool IsImpaired(NodeId a, NodeId b) const;
+  /// Whether an injected error or short timeout has made a transaction leave locks that may not have expired yet.
+  bool AreLocksAbandoned();
 
-  Duration recovery_;
-  std::map<NodeId, Spell> nodes_;
-  std::map<std::pair<NodeId, NodeId>, Spell> ways_;
-  std::map<StoreId, uint64_t> boots_;
-  std::set<StoreId> just_fell_;  ///< They or one of their links, at the last look.
-  std::set<StoreId> met_driver_;
-  std::map<RegionId, RegionLog> regions_;
-  Spell never_seen_;
+  SimCluster& cluster_;
+  sim::World& world_;
+  Duration next_look_{};
   Duration calm_from_{};
   std::vector<std::pair<Duration, Duration>> calms_;  ///< Those that are over.
+  Duration closing_until_{};           ///< Until then, a fault that hinders no retry may close connections.
+  std::set<Duration> resets_;          ///< When the steps of delayed_duplicates reset a store's client connections.
+  std::map<StoreId, uint64_t> boots_;  ///< At the last look.
+  /// Broken links that every other running store could relay, and since when.
+  std::map<std::pair<NodeId, NodeId>, Duration> bypassable_since_;
+  bool has_redis_clients_ = false;
+  uint64_t abandonments_ = 0;
+  Duration locks_expire_at_{};
 };
 
 }  // namespace orrery::faults

@@ -17,7 +17,7 @@ namespace orrery::faults {
 ///   early   the client gave up before the write's deadline: asked again the stores would have told, for they remember
 ///           a session for longer than a run lasts, and none has answered that it has forgotten a transaction
 ///
-/// Whether a write may reach its deadline at all is RequestInvariant's question.
+/// Whether a write may reach its deadline at all is OperationBound's question.
 class UnknownLaw {
  public:
   /// What the world shows of a client's process at one moment.
@@ -25,7 +25,7 @@ class UnknownLaw {
     Instant clock;           ///< In the client's time.
     uint64_t left = 0;       ///< How many messages may have left it: World::MessagesLeft.
     bool waits = false;      ///< One may leave it yet: World::MessagesWait.
-    uint64_t forgotten = 0;  ///< RegionTap::forgotten_answers.
+    uint64_t forgotten = 0;  ///< AnswerTap::forgotten_answers.
   };
   /// A write under way.
   struct Write {

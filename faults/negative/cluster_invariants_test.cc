@@ -7,7 +7,6 @@
 
 #include "faults/cluster/sim_cluster.h"
 #include "faults/inject/fault_executor.h"
-#include "faults/inject/faulty_sites.h"
 #include "faults/invariants/outcome_watch.h"
 #include "faults/run/simulation.h"
 #include "faults/scenario/knobs.h"
@@ -93,8 +92,7 @@ TEST_CASE_FIXTURE(FoundedCluster, "Cluster invariants: a store keeps running aft
 
 TEST_CASE_FIXTURE(FoundedCluster,
                   "Cluster invariants: a client reports an unknown outcome without having sent anything") {
-  const TroubleLog troubles(seconds(1));
-  OutcomeWatch outcomes(cluster, troubles);
+  OutcomeWatch outcomes(cluster);
   cluster.RunOnStranger("write", [&](ClientHost& host) {
     WorkloadClient client{host.runtime(), host.kv(), 0, Random(1)};
     client.stats = {.failed = 1};
@@ -136,20 +134,23 @@ TEST_CASE("Run invariants: the runs of these tests pass without sabotage") {
   CHECK(RunPlanned(FaultlessPlan(true), {}).outcome == "ok");
 }
 
-TEST_CASE("Healing: it ends the Buggify sites that are faults, and no others") {
+TEST_CASE("Healing: it ends every Buggify site") {
   sim::World world({.choices = {.seed = 1, .buggify_active = 1}});
   SimCluster cluster(world, {});
-  FaultExecutor executor(cluster, [](const FaultEntry&) {});
-  const auto inactive = [&world] {
-    std::vector<std::string_view> sites = sim::AllBuggifySites();
-    std::erase_if(sites, [&](std::string_view site) { return world.probes().Buggify(site.data(), 1); });
-    return sites;
-  };
-  std::vector<std::string_view> expected = inactive();
-  expected.insert(expected.end(), std::begin(kFaultySites), std::end(kFaultySites));
-  std::ranges::sort(expected);
+  FaultExecutor executor(cluster, nullptr);
+  const auto is_active = [&world](std::string_view site) { return world.probes().Buggify(site.data(), 1); };
+  CHECK(std::ranges::count_if(sim::AllBuggifySites(), is_active) > 50);
   executor.StopAndHeal();
-  CHECK(inactive() == expected);
+  CHECK(std::ranges::count_if(sim::AllBuggifySites(), is_active) == 0);
+}
+
+TEST_CASE("Run invariants: operations that fail are reported in the first phase that judges them") {
+  RunPlan plan = FaultlessPlan(false);
+  const auto words = [&plan] { return RunPlanned(plan, {.deny_successes = true}).words; };
+  CHECK(words().ends_with("although all faults are healed"));
+  plan.choices.buggify_sites.emplace("faults.frozen.paused", true);
+  CHECK(words().ends_with("is paused"));
+  CHECK(RunPlanned(plan, {}).outcome == "ok");
 }
 
 TEST_CASE("Run invariants: a store exits without a fault") {
@@ -167,8 +168,13 @@ TEST_CASE("Run invariants: a store that is up never catches up") {
     world.SetFactory(NodeId(3), [](Runtime&) { return std::make_unique<Idle>(); });
     world.Restart(NodeId(3), sim::CrashKind::kProcessKill);
   };
-  CHECK(OutcomeAfter(replace) == "no-progress");  // This run ends within a follower's time to catch up.
-  CHECK(OutcomeAfter(replace, FaultlessPlan(false, seconds(120))) == "not-caught-up");
+  CHECK(OutcomeAfter(replace) == "no-progress");
+  RunPlan frozen = FaultlessPlan(false);
+  frozen.choices.buggify_sites.emplace("faults.frozen.link", true);
+  frozen.workloads.clear();
+  frozen.shape.clients = 0;
+  frozen.shape.placement = true;
+  CHECK(OutcomeAfter(replace, frozen) == "not-caught-up");
 }
 
 TEST_CASE("Run invariants: the cluster's time jumps although no fault has set a clock") {

@@ -36,15 +36,6 @@ class ClientNames {
 
   const std::string& Of(size_t number) const { return names_[number]; }
 
-  /// Names the client in a witness that begins with "client 7", as that of the availability invariant does.
-  std::string InWitness(const std::string& words) const {
-    for (size_t i = 0; i < names_.size(); ++i) {
-      const std::string number = fmt::format("client {} ", i);
-      if (words.starts_with(number)) return names_[i] + " " + words.substr(number.size());
-    }
-    return words;
-  }
-
  private:
   std::vector<std::string> names_;
 };

@@ -9,11 +9,12 @@
 
 namespace orrery::faults {
 
-/// Returns true if a client counted some operations between `before` and `after`, and all were skipped or refused with
-/// a cause.
-inline bool WasOnlyDeclined(const WorkloadStats& before, const WorkloadStats& after) {
-  return after.refused + after.skipped > before.refused + before.skipped &&
-         after.total() - after.refused == before.total() - before.refused;
+/// Returns true unless a client counted a success between `before` and `after`, or only skipped operations and refusals
+/// with a cause.
+inline bool HasFailed(const WorkloadStats& before, const WorkloadStats& after) {
+  const bool was_only_declined = after.refused + after.skipped > before.refused + before.skipped &&
+                                 after.total() - after.refused == before.total() - before.refused;
+  return after.acknowledged == before.acknowledged && !was_only_declined;
 }
 
 /// For traces: "put key 3 #17".

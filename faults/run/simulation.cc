@@ -8,28 +8,24 @@
 #include <optional>
 #include <utility>
 
-#include "faults/cluster/operation_feed.h"
 #include "faults/cluster/sim_cluster.h"
-#include "faults/cluster/sim_observer.h"
 #include "faults/cluster/steady_writer.h"
 #include "faults/inject/disk_crashes.h"
 #include "faults/inject/fault_executor.h"
 #include "faults/inject/fault_replay.h"
 #include "faults/inject/nemesis.h"
 #include "faults/invariants/clock_watch.h"
-#include "faults/invariants/liveness_watch.h"
-#include "faults/invariants/outcome_watch.h"
+#include "faults/invariants/trouble_log.h"
 #include "faults/joining/joining_drill.h"
 #include "faults/module/module_workload.h"
 #include "faults/recovery/recovery_drill.h"
-#include "faults/run/client_names.h"
-#include "faults/run/client_setup.h"
+#include "faults/run/client_runner.h"
 #include "faults/run/cost_meter.h"
 #include "faults/run/failure.h"
 #include "faults/run/final_drain.h"
 #include "faults/run/findings.h"
 #include "faults/run/history_files.h"
-#include "faults/run/operation_text.h"
+#include "faults/run/liveness_phases.h"
 #include "faults/run/pause_watch.h"
 #include "faults/run/recording.h"
 #include "faults/run/rest_check.h"
@@ -38,13 +34,11 @@
 #include "faults/scenario/run_plan.h"
 #include "pd/service/safe_point_notice.h"
 #include "runtime/clock.h"
-#include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/slice_limit.h"
 #include "runtime/runtime.h"
 #include "sim/sim_sizes.h"
 #include "sim/trace.h"
 #include "sim/world.h"
-#include "workloads/redis/redis_workload.h"
 
 namespace orrery::faults {
 namespace {
@@ -79,14 +73,11 @@ class Simulation {
         random_(Random(plan_.choices.seed).Split("simulation")),
         world_(MakeWorldOptions()),
         cluster_(world_, plan_.shape),
-        observer_(cluster_, plan_.shape, [this](Duration span) { return outcomes_.LongestCalm(span); }),
+        clients_(plan_, options_, cluster_, random_),
         executor_(cluster_, [this](const FaultEntry& fault) { Witness(fault); }),
         nemesis_(cluster_, executor_, plan_.faults, random_),
         replay_(cluster_, executor_, plan_.capsule == nullptr ? std::vector<FaultEntry>() : plan_.capsule->faults),
-        watch_(cluster_, plan_.shape.options.region),
-        outcomes_(cluster_, watch_.troubles()),
-        writer_(cluster_, watch_, SteadyWriter::DrawPace(random_.Split("steady writer"))) {
-    workloads_ = MakeWorkloads(plan_, cluster_);
+        writer_(cluster_, SteadyWriter::DrawPace(random_.Split("steady writer"))) {
     if (options_.recording != nullptr) options_.recording->Begin(plan_);
     if (options_.glance != nullptr) *options_.glance = [this](SimulationReport& report) { FillCounts(report); };
   }
@@ -128,26 +119,20 @@ class Simulation {
   }
 
   void Witness(const FaultEntry& fault) {
-    outcomes_.OnFault(fault);
     if (options_.recording != nullptr) options_.recording->Add(fault);
-  }
-
-  void TellWatches(const FaultEntry& fault) {
-    outcomes_.OnFault(fault);
-    cluster_.invariants().OnFault(fault);
   }
 
   void RunPhases() {
     if (!Initialise() || !SetUpModules()) return;
-    StartWorkloads();
+    clients_.Start();
     if (plan_.loses_majority) drill_.StartClients(RecoveryDrill::DrawLoss(random_.Split("loss")));
     if (options_.external != nullptr) options_.external->Start(world_);
     nemesis_.Start();
     replay_.Start();
-    crashes_.Start(std::bind_front(&Simulation::TellWatches, this), std::bind_front(&SimCluster::EnsureUp, &cluster_));
+    crashes_.Start(std::bind_front(&Invariants::OnFault, &cluster_.invariants()),
+                   std::bind_front(&SimCluster::EnsureUp, &cluster_));
     if (!Expect(RunSafetyPhase(), "safety") || Broken()) return;
     probes_during_faults_ = world_.ProbeHits();
-    watch_.OnLastFault();
     nemesis_.Stop();
     if (plan_.loses_majority) {
       failure_ = drill_.Run(
@@ -155,9 +140,7 @@ class Simulation {
       return;
     }
     crashes_.Stop();
-    executor_.StopAndHeal();
-    cluster_.OnHealed();
-    stop_clients_ = true;
+    if (!Progressed(phases_.RunFrozen(random_.Split("frozen")), "frozen", "the phase ended early") || Broken()) return;
     if (plan_.safety_only) {
       if (Settle() && Finish()) Compare();
       if (plan_.joins && !failure_ && !Broken()) {
@@ -195,14 +178,13 @@ class Simulation {
   /// Something went wrong that no later event can mend. Asked after every event.
   bool Broken() {
     cluster_.AfterEvent();
-    watch_.Look();
     costs_.Look();
-    const LawReport& first = IsBroken(cluster_.oracle().verdict()) ? cluster_.oracle().verdict() : watch_.verdict();
+    const LawReport& first = cluster_.oracle().verdict();
     if (IsBroken(first) && !std::exchange(violation_traced_, true)) {
-      TraceLine("invariant", "violation", first.law + ": " + client_names_.InWitness(first.words));
+      TraceLine("invariant", "violation", first.law + ": " + first.words);
       orrery_violation();
     }
-    if (Workload* workload = std::exchange(check_due_, nullptr)) {
+    if (Workload* workload = clients_.TakeCheckDue()) {
       const LawReport law = workload->Judge();
       stopped_ = stopped_ || (IsBroken(law) && options_.stop_at.ends_with(":" + law.law));
     }
@@ -225,7 +207,7 @@ class Simulation {
       if (loaded == nullptr) continue;
       modules_.push_back(loaded);
       cluster_.RunOnOperator({"set up", i}, [this, loaded, i](ClientHost& node) {
-        WorkloadClient client = ClientOf(node, 0, random_.Split("set up").Split(i));
+        WorkloadClient client = clients_.ClientOf(node, 0, random_.Split("set up").Split(i));
         set_up_ = loaded->SetUp(client, node.DeadlineIn(plan_.liveness_limit));
       });
       const RunOutcome outcome =
@@ -237,92 +219,19 @@ class Simulation {
     return !failure_;
   }
 
-  void StartWorkloads() {
-    uint32_t first = 0;
-    for (size_t i = 0; i < workloads_.size(); first += plan_.workloads[i].options.clients, ++i) {
-      for (uint32_t client = 0; client < plan_.workloads[i].options.clients; ++client) {
-        const uint32_t host = plan_.shape.clients_together ? first : first + client;
-        ++running_clients_;
-        world_.RunInNode(SimCluster::ClientNode(host), [this, i, client, host, first](Runtime& runtime) {
-          ForgetUnlistedStores(plan_.shape, *workloads_[i], runtime.addresses);
-          const AvailabilityLaw::Client self{SimCluster::ClientNode(host), first + client};
-          cluster_.Client(host).Spawn({"workload", HashCombine(i, client)},
-                                      [this, i, client, self](ClientHost& node) { RunClient(node, i, client, self); });
-        });
-      }
-    }
-  }
-
-  WorkloadClient ClientOf(ClientHost& node, uint32_t index, Random random) const {
-    WorkloadClient client{node.runtime(), node.kv(), index, random};
-    client.cluster_time = &cluster_time_;
-    client.observer = &observer_;
-    client.rpc = &node.rpc();
-    client.pd_gateway = node.pd_gateway();
-    client.pd_v1_gateway = node.pd_v1_gateway();
-    client.pd_v1_raw_gateway = node.pd_v1_raw_gateway();
-    if (plan_.shape.placement) {
-      client.pd = &node.pd();
-      client.transactions = &node.transactions();
-      client.awaits_collection = !plan_.safety_only;
-      client.retention = plan_.shape.driver.versions_kept;
-    }
-    return client;
-  }
-
-  void RunClient(ClientHost& node, size_t workload_index, uint32_t client_index, const AvailabilityLaw::Client& self) {
-    Workload& workload = *workloads_[workload_index];
-    WorkloadClient client = ClientOf(node, client_index, random_.Split("client").Split(client_index));
-    const std::string& name = client_names_.Of(self.number);
-    const auto feed = MakeOperationFeed(plan_, workload, workload_index, client_index, random_);
-    if (workload.name() == RedisWorkload::kName) {
-      watch_.Pin(self, [this, &redis = static_cast<RedisWorkload&>(workload), client_index] {
-        std::vector<StoreId> stores;
-        for (const size_t position : redis.ConnectionsOf(client_index)) stores.push_back(cluster_.stores()[position]);
-        return stores;
-      });
-    }
-    const Duration timeout = plan_.workloads[workload_index].options.operation_timeout;
-    // A user's step may take long, fail or give up for reasons of its own.
-    const bool is_judged = dynamic_cast<ModuleWorkload*>(&workload) == nullptr;
-    Clock& clock = node.runtime().clock;
-    const Instant began = clock.Now();
-    while (const std::optional<OperationEntry> entry = feed->Next(clock.Now() - began)) {
-      if (options_.recording != nullptr) options_.recording->Add(workload_index, *entry);
-      if (began + entry->start > clock.Now()) node.runtime().scheduler.SleepUntil(began + entry->start);
-      if (stop_clients_) break;
-      const WorkloadStats before = client.stats;
-      const UnknownLaw::Write write = outcomes_.Begin(node, timeout);
-      if (is_judged)
-        watch_.OnAsked(self, {.client = &client, .tap = &node.tap(), .workload = workload_index, .timeout = timeout});
-      client.cannot_retry = false;
-      client.steps = entry->operation.ordinal;
-      if (options_.trace != nullptr) TraceLine(name, "begin", Describe(entry->operation));
-      workload.Run(client, entry->operation);
-      if (options_.stop_at.starts_with(std::string(workload.name()) + ":")) check_due_ = &workload;
-      if (is_judged && WasOnlyDeclined(before, client.stats) && !options_.deny_successes) {
-        watch_.OnDeclined(self);
-      } else if (is_judged) {
-        watch_.OnAnswered(self, client.stats.acknowledged > before.acknowledged && !options_.deny_successes);
-      }
-      if (is_judged) outcomes_.End(node, write, before, client);
-      const WorkloadStats& stats = workload.stats();
-      const std::string words =
-          options_.trace == nullptr ? std::string() : Describe(entry->operation, before, client.stats);
-      world_.RecordClient(name, HashCombine(HashCombine(stats.acknowledged, stats.failed), stats.total()), words);
-    }
-    watch_.OnLeft(self);
-    --running_clients_;
-  }
-
-  /// Everybody is whole again, and every operation has come to an end.
+  /// Everybody is whole again, every client has been served since, and its last operation has come to an end.
   bool Settle() {
-    const Duration limit = plan_.liveness_limit + kDrainLimit;
-    const auto settled = [this] { return running_clients_ == 0 && executor_.regions().idle() && cluster_.Whole(); };
-    const RunOutcome outcome = world_.RunUntil([&] { return Broken() || settled(); }, limit);
-    if (Broken()) return false;
-    return Progressed(outcome, "settle",
-                      fmt::format("after healing, {} clients wait;{}", running_clients_, cluster_.WhyNotWhole()));
+    const auto await = [this](const std::function<bool()>& condition) {
+      const RunOutcome outcome =
+          world_.RunUntil([&] { return Broken() || condition(); }, plan_.liveness_limit + kDrainLimit);
+      const std::string complaint =
+          fmt::format("after healing, {} clients wait;{}", clients_.operations_under_way(), cluster_.WhyNotWhole());
+      return !Broken() && Progressed(outcome, "settle", complaint);
+    };
+    if (!await([this] { return executor_.regions().idle() && cluster_.Whole(); })) return false;
+    if (!Progressed(phases_.RunHealed(), "settle", "the phase ended early") || Broken()) return false;
+    clients_.Stop();
+    return await([this] { return clients_.operations_under_way() == 0 && cluster_.Whole(); });
   }
 
   /// Everybody follows by the log while clients write: all that was committed when this began is applied everywhere,
@@ -354,7 +263,7 @@ class Simulation {
   bool Drain() {
     if (!plan_.shape.placement) return true;
     const FinalDrain drain(cluster_, executor_.regions(), plan_.shape.spares > 0, random_.Split("drain"),
-                           [this] { outcomes_.OnGracefulStop(); });
+                           [this] { cluster_.invariants().Get<TroubleLog>().OnGracefulStop(); });
     const RunOutcome outcome = world_.RunUntil([&] { return Broken() || drain.IsDone(); }, FinalDrain::kPatience);
     if (Broken()) return false;
     if (outcome != RunOutcome::kTimeLimit) return Progressed(outcome, "drain", "regions do not settle");
@@ -370,7 +279,7 @@ class Simulation {
     Status first_error;
     for (size_t i = 0; i < workloads_.size(); ++i) {
       cluster_.RunOnOperator({"finish", i}, [&, i](ClientHost& node) {
-        WorkloadClient client = ClientOf(node, 0, random_.Split("finish").Split(i));
+        WorkloadClient client = clients_.ClientOf(node, 0, random_.Split("finish").Split(i));
         const Status status = workloads_[i]->Finish(client, Deadline::After(node.runtime().clock.Now(), limit));
         if (!status.ok() && first_error.ok()) first_error = status;
         ++finished;
@@ -419,8 +328,7 @@ class Simulation {
 
   /// One bug may be noticed in any phase: what stands still says more than when.
   bool NeedsSnapshotsForEver() const {
-    // A cluster that loses its majority is never healed, so its count is of snapshots that faults have interrupted.
-    return !plan_.loses_majority && cluster_.oracle().SnapshotsSinceHealing().count > kSnapshotsMax;
+    return cluster_.healed() && cluster_.oracle().SnapshotsSinceHealing().count > kSnapshotsMax;
   }
 
   void NoProgress(std::string_view phase, std::string_view complaint) {
@@ -443,7 +351,8 @@ class Simulation {
     const std::optional<Failure> earlier = std::exchange(failure_, std::nullopt);
     if (earlier && earlier->code == ExitCode::kSafety) Fail(*earlier);
     const LawReport& oracle = cluster_.oracle().verdict();
-    if (oracle.verdict == LawReport::Verdict::kBroken) Fail({ExitCode::kSafety, oracle.law, oracle.kind, oracle.words});
+    const bool has_stalled = oracle.law == "unavailable" || oracle.law == "not-caught-up";
+    if (IsBroken(oracle) && !has_stalled) Fail({ExitCode::kSafety, oracle.law, oracle.kind, oracle.words});
     const bool undecided = JudgeWorkloads();
     if (!cluster_.unexplained_exit().empty()) {
       const Status& reason = cluster_.unexplained_reason();
@@ -451,9 +360,7 @@ class Simulation {
             fmt::format("{}: {}", StatusCodeName(reason.code()), MessageForm(reason.message())),
             cluster_.unexplained_exit()});
     }
-    const LawReport& liveness = watch_.verdict();
-    if (IsBroken(liveness))
-      Fail({ExitCode::kLiveness, liveness.law, liveness.kind, client_names_.InWitness(liveness.words)});
+    if (has_stalled) Fail({ExitCode::kLiveness, oracle.law, oracle.kind, oracle.words});
     if (earlier) Fail(*earlier);
     if (undecided) Fail({ExitCode::kUndecided, "undecided", "", "a checker's budget ran out"});
   }
@@ -498,7 +405,8 @@ class Simulation {
     report.left_out = tally.left_out;
     report.probes = world_.ProbeHits();
     report.probes_during_faults = probes_during_faults_.value_or(report.probes);
-    report.judged = watch_.Judged();
+    const JudgedShare& operations = bound_.share();
+    report.judged = {{"timeouts", operations}, {"failures", operations}, {"catch_up", phases_.caught_up()}};
   }
 
   void FillReport() {
@@ -528,29 +436,24 @@ class Simulation {
   const RunPlan plan_;
   const SimulationOptions& options_;
   Random random_;
-  ClientNames client_names_{plan_, options_.trace};
-  std::vector<std::unique_ptr<Workload>> workloads_;
   std::vector<ModuleWorkload*> modules_;  ///< Those of them that come from modules.
   std::optional<Status> set_up_;          ///< What the latest SetUp of one has returned.
   sim::World world_;
   DiskCrashes crashes_{world_};
   SimCluster cluster_;
-  const ClusterTime& cluster_time_ = cluster_.invariants().Get<ClockWatch>().cluster_time();
-  SimObserver observer_;
+  ClientRunner clients_;
+  const std::vector<std::unique_ptr<Workload>>& workloads_ = clients_.workloads();
+  const OperationBound& bound_ = cluster_.invariants().Get<OperationBound>();
   FaultExecutor executor_;
   Nemesis nemesis_;
   FaultReplay replay_;
-  LivenessWatch watch_;
-  OutcomeWatch outcomes_;
+  LivenessPhases phases_{cluster_, executor_, clients_, [this] { return Broken(); }, plan_.liveness_limit};
   SteadyWriter writer_;
   RecoveryDrill drill_{cluster_, executor_, plan_.shape, random_.Split("recovery")};
   std::optional<JoiningDrill> joining_;
   CostMeter costs_{cluster_, options_.wall_epoch};
-  bool stop_clients_ = false;
   bool violation_traced_ = false;
-  Workload* check_due_ = nullptr;  ///< For SimulationOptions::stop_at.
   bool stopped_ = false;
-  uint32_t running_clients_ = 0;
   std::optional<std::map<std::string, uint64_t>> probes_during_faults_;
   std::optional<Failure> failure_;
   SimulationReport report_;

@@ -105,8 +105,8 @@ struct SimulationReport {
   std::map<std::string, uint64_t> left_out;  ///< What the budget forbade.
   std::map<std::string, uint64_t> probes;
   std::map<std::string, uint64_t> probes_during_faults;  ///< Those of them that were hit before the healing.
-  std::map<std::string, JudgedShare> judged;  ///< By liveness invariant, before the healing (LivenessWatch::Judged).
-  std::map<std::string, uint64_t> costs;      ///< As CostMeter names them.
+  std::map<std::string, JudgedShare> judged;             ///< The operations and replicas that liveness was demanded of.
+  std::map<std::string, uint64_t> costs;                 ///< As CostMeter names them.
   std::vector<StaleEntry> stale;  ///< Replays: faults of the capsule that did not happen, latencies that were not used.
 
   /// One JSON object on one line.

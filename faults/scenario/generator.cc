@@ -19,10 +19,6 @@ constexpr int kPauseDivisor = 4;
 /// So few clients complete little while faults are frequent, so most such runs get one more workload.
 constexpr uint32_t kFewClients = 3;
 constexpr double kReinforcedShare = 0.8;
-/// A patient client waits until the faults are over, so an operation that hangs is reported whatever they excuse. The
-/// others give up in the middle of faults, and leave operations with unknown outcomes behind.
-constexpr double kPatientShare = 0.7;
-constexpr Duration kPatientTimeout = seconds(20);
 
 /// Time for one action of the past to complete.
 constexpr Duration kPastStep = milliseconds(300);
@@ -131,13 +127,6 @@ void AddWorkloads(const Scenario& pool, uint32_t count, uint32_t count_max, cons
     plan.pause = {plan.pause.low / (kPauseDivisor * kPauseDivisor), plan.pause.high / kPauseDivisor};
     clients += plan.options.clients;
     run.workloads.push_back(std::move(plan));
-  }
-}
-
-void DrawPatience(const Random& random, std::vector<WorkloadPlan>& workloads) {
-  for (WorkloadPlan& plan : workloads) {
-    if (!random.Split(plan.name).Chance(kPatientShare)) continue;
-    plan.options.operation_timeout = std::max(plan.options.operation_timeout, kPatientTimeout);
   }
 }
 
@@ -299,7 +288,6 @@ Scenario Generate(const Scenario& pool, uint64_t seed) {
   const uint32_t faults = CountIn(generation.faults, random.Split("fault count"));
   if (random.Split("merges first").Chance(kMergesFirstShare)) {
     run.faults = WaitForMerges(DrawDenseFaults(pool, faults, random.Split("faults")), random.Split("delays"));
-    DrawPatience(random.Split("patience"), run.workloads);
     return run;
   }
   const Duration start =
@@ -318,8 +306,6 @@ Scenario Generate(const Scenario& pool, uint64_t seed) {
   }
   if (faults > 0 && random.Split("has long fault").Chance(kLongFaultShare)) {
     AddLongFault(pool, start, random.Split("long fault"), run);
-  } else {
-    DrawPatience(random.Split("patience"), run.workloads);
   }
   return run;
 }

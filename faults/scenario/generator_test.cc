@@ -97,9 +97,8 @@ TEST_CASE("Generator: every workload has a fair chance, and most runs aim a faul
   CHECK(moments.size() == kMomentCount);
 }
 
-TEST_CASE("Generator: most clients are patient, few runs have few clients, and some have a volley") {
+TEST_CASE("Generator: few runs have few clients, and some have a volley") {
   const Scenario pool = DensePool();
-  std::map<bool, int> by_patience;
   int with_few_clients = 0;
   int with_volley = 0;
   const auto is_volley = [](const FaultPlan& fault) { return fault.times > 1 && fault.every <= milliseconds(10); };
@@ -108,12 +107,10 @@ TEST_CASE("Generator: most clients are patient, few runs have few clients, and s
     uint32_t clients = 0;
     for (const WorkloadPlan& workload : run.workloads) {
       clients += workload.options.clients;
-      ++by_patience[workload.options.operation_timeout > run.safety + seconds(10)];
     }
     with_few_clients += clients <= 3 ? 1 : 0;
     with_volley += std::ranges::any_of(run.faults, is_volley) ? 1 : 0;
   }
-  CHECK((by_patience[true] > by_patience[false] && by_patience[false] > 700));
   CHECK((with_few_clients > 10 && with_few_clients < 100));
   CHECK((with_volley > 80 && with_volley < 170));
 }

@@ -11,6 +11,8 @@ namespace orrery::faults {
 inline constexpr std::string_view kCrashesInStart = "faults.crashes.in_start";
 inline constexpr std::string_view kCrashesAtRareOperations = "faults.crashes.at_rare_operations";
 inline constexpr std::string_view kReadsBack = "faults.read_back";
+/// Operations have a long timeout from the start, so that those under way when the faults end are judged too.
+inline constexpr std::string_view kPatientClients = "faults.patient_clients";
 
 inline bool HasFeature(const sim::Choices& choices, std::string_view feature) {
   const auto pinned = choices.options().buggify_sites.find(feature);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "faults/inject/frozen_faults.h"
 #include "faults/run/simulation.h"
 #include "faults/scenario/generator.h"
 #include "faults/scenario/knobs.h"
@@ -191,6 +192,7 @@ void DrawFeatures(const Random& random, bool is_generated, RunPlan& plan) {
   if (plan.choices.calm[static_cast<size_t>(sim::ChoiceStream::kBuggify)] || plan.choices.buggify_active == 0) return;
   constexpr double kRareOperationsShare = 1.0 / 3;
   constexpr double kReadBackShare = 1.0 / 3;
+  constexpr double kPatientClientsShare = 0.5;
   constexpr FaultKind kCrashKinds[] = {FaultKind::kKill,      FaultKind::kPowerLoss,    FaultKind::kPowerLossAll,
                                        FaultKind::kCrashLoop, FaultKind::kCrashInWrite, FaultKind::kCrashInSync,
                                        FaultKind::kZoneOutage};
@@ -202,6 +204,8 @@ void DrawFeatures(const Random& random, bool is_generated, RunPlan& plan) {
   draw(kCrashesInStart, 1);
   draw(kCrashesAtRareOperations, may_crash ? kRareOperationsShare : 0);
   draw(kReadsBack, kReadBackShare);
+  draw(kPatientClients, kPatientClientsShare);
+  DrawFrozenKind(random, plan.faults, may_crash, plan.choices);
 }
 
 /// Times so short that old versions go, and stores are given up, while faults last.

@@ -99,6 +99,11 @@ Cluster::~Cluster() {
   ORRERY_ASSERT_THAT(simulated_->unexplained_exit().empty(), simulated_->unexplained_exit());
 }
 
+void Cluster::StepWallClock(NodeId node, Duration step) {
+  world_->StepWallClock(node, step);
+  simulated_->invariants().OnFault({.kind = faults::FaultKind::kWallStep, .targets = {node}, .amount = step.count()});
+}
+
 void Cluster::ExpectExit(StoreId store, StatusCode code) {
   simulated_->ExpectExit(store, code);
 }

@@ -79,6 +79,8 @@ class Cluster {
   void ExpectExit(StoreId store, StatusCode code);
   /// For tests whose clients make up timestamps and outcomes: from now on VersionAudit reports nothing.
   void ExpectForgedRequests();
+  /// As World::StepWallClock, but the invariants are told.
+  void StepWallClock(NodeId node, Duration step);
 
   /// What a client did: runs as a fiber of the client node until it returns. False, and killed, if it did
   /// not within `limit`.

@@ -250,7 +250,7 @@ TEST_CASE("Portions: rows that expire while their batch is still being applied a
   const StoreId leader = stage.BeginPortions(kPieceRowsMax, 200, 1);
   stage.Await([&] { return stage.ProbeCount("region.apply.portion") >= 200; });
   for (const StoreId store : {StoreId(1), StoreId(2), kThird}) {
-    stage.world().StepWallClock(NodeIdOf(store), minutes(2));
+    stage.StepWallClock(NodeIdOf(store), minutes(2));
     KnownTime& time = stage.Inside(store).data.time();  // The next report would bring the new time too late.
     time.Note(MakeTimestamp(time.ms() + 60'000, 0), stage.world().ClockOf(NodeIdOf(store)).value());
   }

@@ -261,7 +261,7 @@ TEST_CASE("Clocks: one of three that is a day off does not move the time, and do
   for (const Duration step : {Duration(hours(24)), Duration(-hours(24))}) {
     OperatedCluster test({});
     const uint64_t wrong = test.PdLeader() % 3 + 1;
-    test.cluster.world().StepWallClock(NodeId(wrong), step);
+    test.cluster.StepWallClock(NodeId(wrong), step);
     for (int round = 0; round < 30 && test.PdLeader() != wrong; ++round) {
       for (const uint64_t store : {1, 2, 3}) test.cluster.Crash(StoreId(store));
       test.Pass(minutes(10));
@@ -277,7 +277,7 @@ TEST_CASE("Clocks: one of three that is a day off does not move the time, and do
 
 TEST_CASE("Clocks: the stores outvote a placement driver of one member") {
   OperatedCluster test({.stores = 3, .founders = 1});
-  test.cluster.world().StepWallClock(NodeId(1), hours(24));
+  test.cluster.StepWallClock(NodeId(1), hours(24));
   test.Pass(minutes(2));
   CHECK(std::chrono::abs(test.TimeAhead()) < seconds(5));
   test.cluster.Crash(StoreId(1));
@@ -302,12 +302,12 @@ TEST_CASE("Clocks: without a placement driver, every store takes the majority's 
       CHECK(std::chrono::abs(milliseconds(known_ms) - wall) < seconds(3));
     }
   };
-  test.cluster.world().StepWallClock(NodeId(1), hours(24));
+  test.cluster.StepWallClock(NodeId(1), hours(24));
   test.Pass(seconds(20));
   check_all();
   test.Restart(1);
   check_all();
-  test.cluster.world().StepWallClock(NodeId(3), hours(24));  // Now they are the majority.
+  test.cluster.StepWallClock(NodeId(3), hours(24));  // Now they are the majority.
   test.Pass(seconds(20));
   check_all();
 }

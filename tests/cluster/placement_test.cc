@@ -358,12 +358,12 @@ TEST_CASE("Placement: timestamps go on with the time while the calendar is set")
     return taken;
   };
   const Timestamp before = next();
-  for (const uint64_t store : {1, 2, 3}) cluster.world().StepWallClock(NodeId(store), -seconds(3600));
+  for (const uint64_t store : {1, 2, 3}) cluster.StepWallClock(NodeId(store), -seconds(3600));
   cluster.world().RunFor(seconds(20));
   // A lock lives for some seconds of these timestamps: had they stood still, it would live for an hour.
   const Timestamp set_back = next();
   CHECK(PhysicalMs(set_back) >= PhysicalMs(before) + 19'000);
-  for (const uint64_t store : {1, 2, 3}) cluster.world().StepWallClock(NodeId(store), seconds(2 * 3600));
+  for (const uint64_t store : {1, 2, 3}) cluster.StepWallClock(NodeId(store), seconds(2 * 3600));
   cluster.world().RunFor(seconds(20));
   // Had they followed, every session and every lock would have expired.
   CHECK(PhysicalMs(next()) <= PhysicalMs(set_back) + 60'000);

@@ -28,10 +28,10 @@ void AdminWorkload::Run(WorkloadClient& client, const Operation& operation) {
             .cluster = *client.observer,
             .operation = operation,
             .draw = Random(operation.detail).Split("admin"),
-            .deadline = Deadline::After(client.runtime.clock.Now(), options_.operation_timeout)};
+            .deadline = Deadline::After(client.runtime.clock.Now(), client.TimeoutOr(options_.operation_timeout))};
   const Status status = Perform(step);
   Record(status, OperationKindName(operation.kind));
-  const Deadline later = Deadline::After(client.runtime.clock.Now(), options_.operation_timeout);
+  const Deadline later = Deadline::After(client.runtime.clock.Now(), client.TimeoutOr(options_.operation_timeout));
   const OperationOutcome outcome = client.OutcomeOf(client.ExplainIfTooOld(status, later));
   outcomes().Count(client, outcome.kind() == OperationOutcome::Kind::kUnknown ? OperationOutcome::Failed() : outcome);
 }

@@ -38,7 +38,7 @@ std::vector<KeySpan> BackupWorkload::ScopeIn(Keyspace keyspace) const {
 Status BackupWorkload::Operate(Step& step, bool is_disturbed) {
   WorkloadClient& client = step.client;
   backup::Cluster cluster(client.runtime, *client.rpc, client.kv, client.pd, {.stores = client.kv.router().stores()},
-                          options().operation_timeout);
+                          client.TimeoutOr(options().operation_timeout));
   const size_t row_bytes = options().value_bytes + 32;
   uint64_t steps_left = is_disturbed && step.draw.Chance(kInterruptShare) ? 1 + step.draw.Below(12) : UINT64_MAX;
   backup::JobOptions job;
@@ -194,7 +194,8 @@ Status BackupWorkload::RestoreTarget(Step& step, backup::Cluster& cluster, const
 /// A refusal is right if a client came first, or if an earlier attempt has restored everything.
 Status BackupWorkload::CheckTarget(Step& step, bool was_refused) {
   Target& target = *restoring_;
-  const Deadline deadline = Deadline::After(step.client.runtime.clock.Now(), options().operation_timeout);
+  const Deadline deadline =
+      Deadline::After(step.client.runtime.clock.Now(), step.client.TimeoutOr(options().operation_timeout));
   Result<Contents> contents = ReadContents(step.client, target.keyspace, deadline);
   if (contents.code() == StatusCode::kInvalidArgument) return DeadlinePassed(contents.status());  // It was too old.
   ORRERY_RETURN_IF_ERROR(contents.status());
@@ -236,7 +237,8 @@ Status BackupWorkload::AbortRestore(Step& step, backup::Cluster& cluster) {
   ORRERY_PROBE(step.client.runtime.probes, "workload.backup.aborted");
   target.may_be_restored = false;
   if (target.was_seen) return Violation("a client has read rows of a restore that was aborted");
-  const Deadline deadline = Deadline::After(step.client.runtime.clock.Now(), options().operation_timeout);
+  const Deadline deadline =
+      Deadline::After(step.client.runtime.clock.Now(), step.client.TimeoutOr(options().operation_timeout));
   const Result<Contents> contents = ReadContents(step.client, target.keyspace, deadline);
   if (!contents.ok()) return DeadlinePassed(contents.status());
   return *contents == Contents() ? Status::Ok() : Violation("an aborted restore has left rows behind");

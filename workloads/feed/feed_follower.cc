@@ -28,7 +28,7 @@ constexpr Duration kFollowerHoldsPatience = milliseconds(200);
 Status FeedWorkload::Follow(Step& step) {
   WorkloadClient& client = step.client;
   backup::Cluster cluster(client.runtime, *client.rpc, client.kv, client.pd, {.stores = client.kv.router().stores()},
-                          options().operation_timeout);
+                          client.TimeoutOr(options().operation_timeout));
   const size_t row_bytes = options().value_bytes + 32;
   const Duration interval = milliseconds(50 + step.draw.Below(300));
   backup::FollowOptions follow{

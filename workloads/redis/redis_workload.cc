@@ -36,7 +36,7 @@ constexpr double kRedeliveryShare = 0.2;  ///< Of those.
 constexpr uint64_t kApplicationSeeds = 1'000'000;
 /// How long a store may take before the next is asked, as long as nothing has been sent.
 constexpr Duration kConnectPatience = milliseconds(300);
-/// After an operation that nobody has acknowledged.
+/// Between two attempts at the final reads.
 constexpr Duration kSulk = milliseconds(200);
 /// Within so much time without a fault, a store replies.
 constexpr Duration kCalmPatience = seconds(3);
@@ -129,7 +129,6 @@ void RedisWorkload::Run(WorkloadClient& client, const Operation& operation) {
   // Nobody can ask again what became of one of Redis' commands, so the driver does not see unknown outcomes.
   // WatchReplies judges the replies that are lost.
   WorkloadClient visitor = client;
-  connections_.erase(client.index);
   // Those with long-lived connections would spend most of a run at one faulty store if they were always patient.
   const bool patient = client.index % 3 == 2 && (!CommandOperations::Has(operation.kind) || operation.detail % 4 == 0);
   const Deadline deadline =
@@ -163,10 +162,9 @@ void RedisWorkload::Run(WorkloadClient& client, const Operation& operation) {
     }
     default: end(commands_.Run(AccessOf(visitor, operation, deadline), operation));
   }
-  const bool acknowledged = visitor.stats.acknowledged > client.stats.acknowledged;
   visitor.stats.unknown = client.stats.unknown;
   client.stats = visitor.stats;
-  client.idle_until = acknowledged ? visitor.idle_until : client.runtime.clock.Now() + kSulk;
+  client.idle_until = visitor.idle_until;
 }
 
 /// A connection to a store that answers; the first to be asked differs from operation to operation.
@@ -175,9 +173,9 @@ Result<RedisVisit> RedisWorkload::Visit(const WorkloadClient& client, const Oper
   Status last;
   for (size_t i = 0; i < addresses_.size(); ++i) {
     const size_t chosen = (operation.ordinal + client.index + i) % addresses_.size();
+    if (avoided_.contains(chosen)) continue;
     const Deadline patience = deadline.Earlier(Deadline::After(client.runtime.clock.Now(), kConnectPatience));
     Result<RedisVisit> visit = RedisVisit::Open(client.runtime, addresses_[chosen], patience);
-    if (visit.ok()) connections_[client.index].insert(chosen);
     if (visit.ok()) visit->set_password(password_);
     if (visit.ok()) WatchReplies(client, *visit);
     if (visit.ok()) return visit;
@@ -233,11 +231,7 @@ CommandOperations::Access RedisWorkload::AccessOf(const WorkloadClient& client, 
   const auto connect = [this, &client, operation, deadline](uint64_t choice) {
     return Visit(client, {.ordinal = operation.ordinal + choice}, deadline);
   };
-  const auto reuse = [this, &client](const std::string& address) {
-    const auto position = std::find(addresses_.begin(), addresses_.end(), address) - addresses_.begin();
-    connections_[client.index].insert(static_cast<size_t>(position));
-  };
-  return {.client = client, .deadline = deadline, .connect = connect, .reuse = reuse};
+  return {.client = client, .deadline = deadline, .connect = connect};
 }
 
 Result<RedisAnswer> RedisWorkload::AskOnce(const WorkloadClient& client, const Operation& operation,

@@ -68,12 +68,8 @@ class RedisWorkload final : public RecordingWorkload {
   /// Sends only what stores of 00001bd know: no scripts, groups or walk of the command table. Call it before anything
   /// runs.
   void KeepToEarlierRelease() { earlier_release_ = true; }
-  /// The addresses, by their positions in ServedAt, that the client's latest operation is connected to. A client cannot
-  /// take a command that it has sent to another store.
-  std::set<size_t> ConnectionsOf(uint32_t client) const {
-    const auto found = connections_.find(client);
-    return found == connections_.end() ? std::set<size_t>() : found->second;
-  }
+  /// New connections leave out the addresses at these positions in ServedAt, until the next call.
+  void Avoid(std::set<size_t> positions) { avoided_ = std::move(positions); }
 
   std::string_view name() const override { return kName; }
   std::string_view law() const override { return kLaw; }
@@ -118,7 +114,7 @@ class RedisWorkload final : public RecordingWorkload {
 
   std::vector<std::string> addresses_;
   Bytes password_;
-  mutable std::map<uint32_t, std::set<size_t>> connections_;  ///< For observers only.
+  std::set<size_t> avoided_;
   bool earlier_release_ = false;
   CommandOperations commands_{options().key_prefix};
   GroupOperations groups_{options().key_prefix};

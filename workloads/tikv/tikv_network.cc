@@ -99,7 +99,6 @@ size_t TikvNetwork::QueuedBytes(Endpoint to) const {
 }
 
 void TikvNetwork::Send(Endpoint to, Channel channel, Bytes message) {
-  last_hop_ = to.node;
   if (channel == Channel::kRpc) {
     const Result<RpcFrameKind> kind = PeekRpcFrameKind(message);
     ORRERY_ASSERT(kind.ok());
@@ -159,7 +158,7 @@ void TikvNetwork::AskStore(Endpoint to, const RpcRequestFrame& request, Deadline
     asked = all.SerializeAsString();
   }
   if (v2) asked = ToApiV2(method, keyspace, asked);
-  const NodeId hop = last_hop_ = FirstHopTo(to.node, request);
+  const NodeId hop = FirstHopTo(to.node, request);
   const auto done = [this, to, hop, id = request.id, &method, batched, transactional, v2,
                      keyspace](Result<Bytes> answer) {
     // A store that failed to forward to a healthy one is not asked to do so again, until it has answered.

@@ -43,8 +43,6 @@ class TikvNetwork final : public Network {
 
   /// How many requests went by gRPC.
   uint64_t sent() const { return sent_; }
-  /// The store that the latest message went to, which may be one that forwards it.
-  NodeId last_hop() const { return last_hop_; }
 
  private:
   /// False: the protocol has no words for it.
@@ -65,7 +63,6 @@ class TikvNetwork final : public Network {
   AddressesOf addresses_;
   Receiver* receiver_ = nullptr;
   uint64_t sent_ = 0;
-  NodeId last_hop_;
   Timestamp newest_;                ///< That this process has heard of.
   std::map<NodeId, bool> answers_;  ///< Whether the last call that a store was sent has been answered.
   std::map<std::string, std::unique_ptr<GrpcLine>> lines_;  ///< By address and forwarded host.

@@ -54,7 +54,7 @@ Operation AbandonWorkload::Draw(uint32_t, Random random) const {
 }
 
 void AbandonWorkload::Run(WorkloadClient& client, const Operation& operation) {
-  const Deadline deadline = Deadline::After(client.runtime.clock.Now(), options_.operation_timeout);
+  const Deadline deadline = Deadline::After(client.runtime.clock.Now(), client.TimeoutOr(options_.operation_timeout));
   const Result<Timestamp> now = client.transactions->Now(deadline);
   if (!now.ok()) return outcomes().Count(client, now.status());
   Random draw = Random(operation.detail).Split("abandon");

@@ -52,7 +52,7 @@ void LedgerWorkload::Run(WorkloadClient& client, const Operation& operation) {
   Step step{.client = client,
             .operation = operation,
             .draw = Random(operation.detail).Split("ledger"),
-            .deadline = Deadline::After(client.runtime.clock.Now(), options_.operation_timeout)};
+            .deadline = Deadline::After(client.runtime.clock.Now(), client.TimeoutOr(options_.operation_timeout))};
   const Status status = Perform(step);
   if (status.code() == StatusCode::kCorruption) Violation(std::string(status.message())).IgnoreError();
   outcomes().Count(client, status);

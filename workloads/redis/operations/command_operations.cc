@@ -111,7 +111,6 @@ Status CommandOperations::Ensure(const Access& access, uint64_t id, const RedisC
                                  std::optional<RedisLink>& link) {
   if (link && !link->broken) {
     ORRERY_PROBE(access.client.runtime.probes, "redis.link.reused");
-    access.reuse(link->visit.address());
     return Status::Ok();
   }
   if (link) ORRERY_PROBE(access.client.runtime.probes, "redis.link.replaced");

@@ -28,8 +28,6 @@ class CommandOperations {
     Deadline deadline;
     /// Connects to a store, which depends on the operation and on `choice`. Suspends. kTimeout: none is reachable.
     std::function<Result<RedisVisit>(uint64_t choice)> connect;
-    /// Reports that an earlier connection to this address is in use.
-    std::function<void(const std::string& address)> reuse;
   };
 
   /// All keys and channels start with `prefix`.

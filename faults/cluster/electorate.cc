@@ -1,4 +1,4 @@
-#include "faults/cluster/cluster_sight.h"
+#include "faults/cluster/electorate.h"
 
 #include <algorithm>
 
@@ -29,34 +29,6 @@ Electorate ElectorateOf(const raft::ConfState& conf) {
   if (!now.empty()) electorate.halves.push_back(std::move(now));
   if (conf.IsJoint()) electorate.halves.push_back(std::move(before));
   return electorate;
-}
-
-const ClusterSight::Store* ClusterSight::Find(StoreId store) const {
-  const auto found = std::find_if(stores.begin(), stores.end(), [&](const Store& each) { return each.id == store; });
-  return found == stores.end() ? nullptr : &*found;
-}
-
-std::set<StoreId> ClusterSight::Around(StoreId store) const {
-  std::set<StoreId> around = {store};
-  for (const Store& other : stores) {
-    if (other.id == store || !other.awake) continue;
-    if (hearing(NodeIdOf(store), NodeIdOf(other.id)) != Hearing::kNot) around.insert(other.id);
-  }
-  return around;
-}
-
-bool ClusterSight::HasPath(StoreId a, StoreId b) const {
-  const Hearing direct = hearing(NodeIdOf(a), NodeIdOf(b));
-  if (direct != Hearing::kNot) return direct == Hearing::kWell;
-  bool found = false;
-  for (const Store& relay : stores) {
-    if (relay.id == a || relay.id == b || !relay.awake) continue;
-    const Hearing worse = std::min(hearing(NodeIdOf(a), NodeIdOf(relay.id)), hearing(NodeIdOf(relay.id), NodeIdOf(b)));
-    if (worse == Hearing::kNot) continue;
-    if (worse == Hearing::kLate || !relay.ails.empty()) return false;
-    found = found || electorate.members.contains(relay.id);
-  }
-  return found;
 }
 
 }  // namespace orrery::faults

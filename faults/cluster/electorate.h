@@ -1,0 +1,26 @@
+#pragma once
+
+#include <set>
+#include <vector>
+
+#include "runtime/base/ids.h"
+
+namespace orrery::raft {
+struct ConfState;
+}  // namespace orrery::raft
+
+namespace orrery::faults {
+
+/// Who belongs to a group and who decides in it, as stores.
+struct Electorate {
+  std::set<StoreId> members;              ///< Learners, too.
+  std::vector<std::set<StoreId>> halves;  ///< A majority of each decides; one set unless a change is under way.
+
+  /// Whether `stores` decide by themselves. False without voters.
+  bool IsQuorum(const std::set<StoreId>& stores) const;
+  friend bool operator==(const Electorate&, const Electorate&) = default;
+};
+/// Requires: the members' contexts name stores.
+Electorate ElectorateOf(const raft::ConfState& conf);
+
+}  // namespace orrery::faults
