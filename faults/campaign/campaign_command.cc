@@ -12,6 +12,7 @@
 #include "faults/commands/amount_check.h"
 #include "faults/process/worker_pool.h"
 #include "faults/scenario/scenario.h"
+#include "faults/scenario/servable.h"
 
 namespace orrery::faults {
 namespace {
@@ -64,10 +65,7 @@ Status ChooseServedScenarios(CampaignArguments& arguments) {
                           ParseShares(arguments.scenarios.empty() ? "serve/faults" : arguments.scenarios));
   for (const ScenarioShare& share : options.shares) {
     ORRERY_ASSIGN_OR_RETURN(const Scenario scenario, LoadScenario(share.scenario, options.scenario_folder));
-    if (scenario.placement && !scenario.loses_majority) continue;
-    return Status(
-        StatusCode::kInvalidArgument,
-        share.scenario + ": serve needs a scenario with cluster.placement and without cluster.loses_majority");
+    ORRERY_RETURN_IF_ERROR(CheckServable(scenario, share.scenario));
   }
   options.canary_seeds = 0;
   if (!options.out.empty()) return Status::Ok();

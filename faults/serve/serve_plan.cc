@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "faults/scenario/servable.h"
 #include "server/redis/cluster/door_name.h"
 
 namespace orrery::faults {
@@ -58,12 +59,7 @@ std::vector<std::string> ServePlan::Environment() const {
 
 Result<ServePlan> DrawServePlan(const ServeSetup& setup, const std::string& file) {
   ORRERY_ASSIGN_OR_RETURN(Scenario scenario, ParseScenario(setup.scenario_text, file));
-  if (!scenario.placement || scenario.loses_majority) {
-    return Status(StatusCode::kInvalidArgument,
-                  file + ": serve needs a scenario with cluster.placement and without cluster.loses_majority");
-  }
-  if (scenario.joins)
-    return Status(StatusCode::kInvalidArgument, file + ": serve needs a scenario without cluster.joins");
+  ORRERY_RETURN_IF_ERROR(CheckServable(scenario, file));
   if (!scenario.config_path.empty())
     ORRERY_RETURN_IF_ERROR(SetConfig(scenario, setup.config_text, scenario.config_path));
   scenario.name = setup.scenario_name;

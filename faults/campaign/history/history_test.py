@@ -212,11 +212,13 @@ class BadInput(Case):
         refused("history/runs/first.json: is truncated", "merge night/0 --history history --new-history")
 
     def test_flags_that_do_not_fit(self):
+        self.write("joins.toml", 'title = "t"\n[cluster]\nplacement = true\njoins = true\n')
         for line, cause in (("--shard 0/2 --out o", "--run"), ("--shard 0/2 --run r", "--out"),
                             ("--shard 2/2 --run r --out o", "numbered from 0 to 1"),
                             ("--shard 0/3 --run r --out o", "leaves some without any"), ("--run ''", "a run's name"),
                             ("--shard 0/2 --run r --out o --ledger l", "--ledger"), ("--history h --ledger l", "--ledger"),
                             ("--history ''", "is empty"), ("--new-history", "--history"),
+                            ("--scenarios joins.toml --out o -- true", "without cluster.joins"),
                             ("--scenarios tiny --out o -- true", "cluster.placement"), ("--double-run -- true", "real time")):
             with self.subTest(line):
                 self.assertIn(cause, self.campaign(f"--seeds 2 {line}", 1))
