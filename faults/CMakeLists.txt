@@ -1,9 +1,10 @@
 # Scenarios: pure.
 orrery_library(orrery_scenario
-  SOURCES scenario/fault_kind.cc scenario/generator.cc scenario/scenario.cc
+  SOURCES scenario/fault_kind.cc scenario/generator.cc scenario/scenario.cc scenario/scenario_text.cc scenario/shared_blocks.cc
   LIBRARIES orrery_store_config orrery_table_reader orrery_workloads)
+orrery_embed_text(orrery_scenario kSharedScenarioBlocks ${CMAKE_SOURCE_DIR}/workloads/scenarios/shared/blocks.toml)
 orrery_test(orrery_scenario_test
-  SOURCES scenario/generator_test.cc scenario/scenario_test.cc
+  SOURCES scenario/generator_test.cc scenario/scenario_test.cc scenario/shared_blocks_test.cc
   LIBRARIES orrery_scenario)
 
 orrery_fuzz_target(orrery_scenario_fuzz SOURCE fuzz/scenario_fuzz.cc LIBRARIES orrery_scenario)

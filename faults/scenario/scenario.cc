@@ -9,6 +9,7 @@
 
 #include "api/pd/labels.h"
 #include "faults/scenario/placement_shape.h"
+#include "faults/scenario/shared_blocks.h"
 #include "runtime/base/quote.h"
 #include "server/store_config.h"
 #include "server/table_reader.h"
@@ -107,6 +108,7 @@ Status ReadGeneration(TableReader& root, std::string_view file, Scenario& scenar
 
 Status ReadWorkload(const toml::table& table, std::string_view file, Scenario& scenario) {
   TableReader reader(table, file, "workload.");
+  reader.Ignore("use");  // ForEachBlock has read it.
   WorkloadPlan plan;
   plan.name = reader.Text("name", "");
   plan.dimension = reader.Text("dimension", "");
@@ -204,6 +206,7 @@ void CheckEffect(TableReader& reader, const toml::table& table, const FaultPlan&
 
 Status ReadFault(const toml::table& table, std::string_view file, Scenario& scenario) {
   TableReader reader(table, file, "fault.");
+  reader.Ignore("use");  // ForEachBlock has read it.
   FaultPlan plan;
   const std::string kind = reader.Text("kind", "");
   plan.every = reader.Seconds("every_seconds", plan.every, 0.01, kHour);
@@ -243,18 +246,17 @@ bool IsPath(const std::string& name_or_path) {
 
 Result<Scenario> ParseScenario(std::string_view text, std::string_view file) {
   Scenario scenario;
-  ORRERY_ASSIGN_OR_RETURN(const toml::table table, ParseToml(text, file));
+  ORRERY_ASSIGN_OR_RETURN(toml::table table, ParseToml(text, file));
   TableReader root(table, file, "");
   scenario.title = root.Text("title", "");
   ORRERY_RETURN_IF_ERROR(ReadCluster(root, file, scenario));
   ORRERY_RETURN_IF_ERROR(ReadRun(root, file, scenario));
   ORRERY_RETURN_IF_ERROR(ReadGeneration(root, file, scenario));
-  for (const toml::table* workload : root.Tables("workload")) {
-    ORRERY_RETURN_IF_ERROR(ReadWorkload(*workload, file, scenario));
-  }
-  for (const toml::table* fault : root.Tables("fault")) {
-    ORRERY_RETURN_IF_ERROR(ReadFault(*fault, file, scenario));
-  }
+  for (const std::string_view key : {"workload", "fault"}) root.Tables(key);  // Checks their types.
+  const auto read_workload = [&](const toml::table& block) { return ReadWorkload(block, file, scenario); };
+  const auto read_fault = [&](const toml::table& block) { return ReadFault(block, file, scenario); };
+  ORRERY_RETURN_IF_ERROR(ForEachBlock(table, kWorkloadBlock, file, read_workload));
+  ORRERY_RETURN_IF_ERROR(ForEachBlock(table, kFaultBlock, file, read_fault));
   ORRERY_RETURN_IF_ERROR(root.FinishListingKeys());
   if (scenario.title.empty()) {
     return Status(StatusCode::kInvalidArgument, std::string(file) + ": title: is missing");
