@@ -13,6 +13,7 @@
 #include "faults/capsule/files.h"
 #include "faults/module/module.h"
 #include "faults/scenario/scenario.h"
+#include "faults/scenario/scenario_text.h"
 #include "runtime/base/random.h"
 
 namespace orrery::faults {
@@ -70,12 +71,13 @@ Result<std::string> ScenarioHashes(const CampaignOptions& options) {
   for (const std::string& name : scenarios) {
     const std::filesystem::path path = ScenarioPath(name, options.scenario_folder);
     ORRERY_ASSIGN_OR_RETURN(std::string content, ReadWholeFile(path.string()));
+    content = WholeScenarioText(content);
     const Result<Scenario> scenario = LoadScenario(name, options.scenario_folder);
     if (scenario.ok()) content += scenario->config_text;
     if (scenario.ok() && scenario->generation && !scenario->generation->from.empty()) {
       ORRERY_ASSIGN_OR_RETURN(const std::string pool,
                               ReadWholeFile(ScenarioPath(scenario->generation->from, path.parent_path().string())));
-      content += pool;
+      content += WholeScenarioText(pool);
     }
     text += fmt::format("scenario {} {:016x}\n", name, Hash64(content));
   }

@@ -11,6 +11,7 @@
 
 #include "faults/capsule/files.h"
 #include "faults/run/signature.h"
+#include "faults/scenario/scenario_text.h"
 #include "faults/serve/live_program.h"
 #include "faults/serve/served_run.h"
 #include "runtime/base/escape.h"
@@ -68,6 +69,7 @@ Result<ServeSetup> SetupOf(const ServeArguments& arguments) {
   ServeSetup setup{.build = ThisBuild(), .scenario_name = arguments.scenario, .seed = arguments.seed};
   if (arguments.scenario.ends_with(".toml")) setup.scenario_name = scenario.name;
   ORRERY_ASSIGN_OR_RETURN(setup.scenario_text, ReadWholeFile(ScenarioPath(arguments.scenario, arguments.folder)));
+  setup.scenario_text = WholeScenarioText(setup.scenario_text);
   setup.config_text = scenario.config_text;
   // lint: allow(clock) recorded, so that absolute expiry times mean the same to the program and the cluster
   const Duration now = std::chrono::system_clock::now().time_since_epoch();

@@ -133,6 +133,13 @@ class Serve(harness.Case):
         self.assertEqual(os.stat(self.recording).st_mode & 0o777, 0o600)
         self.replay(report)
 
+    def test_a_recording_holds_the_shared_blocks_that_its_scenario_uses(self):
+        scenario = self.write("shared.toml", 'title = "t"\n[cluster]\nplacement = true\n[[fault]]\nuse = "clocks"\n')
+        _, _, report = self.serve("--scenario", scenario, "--", "true")
+        with open(self.recording, "rb") as recording:
+            self.assertIn(b"clock_drift", recording.read())
+        self.replay(report)
+
     def test_a_failure_of_the_cluster_outranks_exit_code_0(self):
         program = "import signal, sys; signal.signal(signal.SIGTERM, lambda *_: sys.exit(0)); signal.pause()"
         code, _, report = self.serve("--scenario", self.write("lying.toml", LYING_DISKS), "--", sys.executable, "-c", program)
