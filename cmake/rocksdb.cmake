@@ -1,12 +1,16 @@
 # Finds RocksDB, and in it the private symbols of sim/rocks/private_symbols.h. Sets:
 #   ORRERY_ROCKSDB_LIBRARY   what to link
 #   ORRERY_ROCKSDB_SYMBOLS   the text of a header that defines the mangled name of each symbol
+#
+# A program with the target property ORRERY_PREFERS_STATIC_ROCKSDB links the static library, which is faster, if that is
+# installed and no sanitizer is on. Other programs keep the shared library, which the distribution can update.
 
 option(ORRERY_ROCKSDB_STATIC "Link programs with librocksdb.a even if the shared library would do" OFF)
 
 find_library(ORRERY_ROCKSDB_SHARED NAMES librocksdb.so)
 find_path(ORRERY_ROCKSDB_HEADERS rocksdb/db.h)
 orrery_require("the shared library and headers of RocksDB" librocksdb-dev ORRERY_ROCKSDB_SHARED ORRERY_ROCKSDB_HEADERS)
+string(REGEX REPLACE "so$" "a" ORRERY_ROCKSDB_ARCHIVE ${ORRERY_ROCKSDB_SHARED})
 
 # The newest public option that storage/ uses.
 file(STRINGS ${ORRERY_ROCKSDB_HEADERS}/rocksdb/advanced_options.h has_blob_cache REGEX " blob_cache = ")
@@ -37,7 +41,7 @@ endfunction()
 
 # A copy of librocksdb.a in which the `replaced` symbols are weak, followed by the libraries that it needs.
 function(orrery_static_rocksdb out)
-  string(REGEX REPLACE "so$" "a" archive ${ORRERY_ROCKSDB_SHARED})
+  set(archive ${ORRERY_ROCKSDB_ARCHIVE})
   if(NOT EXISTS ${archive})
     message(FATAL_ERROR "The simulator needs ${archive}, or a shared RocksDB that was linked without -Bsymbolic.")
   endif()
@@ -74,18 +78,21 @@ function(orrery_inspect_rocksdb)
   orrery_rocksdb_names(relocated --relocs ${classes})
   set(bound ${replaced})
   list(REMOVE_ITEM bound "" ${relocated})
-  if(NOT bound AND NOT ORRERY_ROCKSDB_STATIC)
+  if(bound OR ORRERY_ROCKSDB_STATIC)
+    message(STATUS "RocksDB: programs link the static library")
+    # The archive is not position-independent, so the installed shared libraries keep the shared RocksDB.
+    set(is_static "$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>")
+  elseif(EXISTS ${ORRERY_ROCKSDB_ARCHIVE} AND NOT ORRERY_ASAN AND NOT ORRERY_TSAN)
+    set(is_static "$<BOOL:$<TARGET_PROPERTY:ORRERY_PREFERS_STATIC_ROCKSDB>>")
+  else()
     set(ORRERY_ROCKSDB_LIBRARY ${ORRERY_ROCKSDB_SHARED} PARENT_SCOPE)
     return()
   endif()
-  message(STATUS "RocksDB: programs link the static library")
   list(APPEND replaced _ZN7rocksdb6crc32c6ExtendEjPKcm)  # By storage/rocks/rocks_crc32c.cc.
   orrery_static_rocksdb(static)
-  # The archive is not position-independent, so the installed shared libraries keep the shared RocksDB.
-  set(is_program "$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>")
-  list(TRANSFORM static REPLACE "^.+$" "$<${is_program}:\\0>")
+  list(TRANSFORM static REPLACE "^.+$" "$<${is_static}:\\0>")
   add_library(orrery_rocksdb INTERFACE IMPORTED)
-  target_link_libraries(orrery_rocksdb INTERFACE ${static} "$<$<NOT:${is_program}>:${ORRERY_ROCKSDB_SHARED}>")
+  target_link_libraries(orrery_rocksdb INTERFACE ${static} "$<$<NOT:${is_static}>:${ORRERY_ROCKSDB_SHARED}>")
   set(ORRERY_ROCKSDB_LIBRARY orrery_rocksdb PARENT_SCOPE)
 endfunction()
 

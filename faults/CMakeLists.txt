@@ -76,10 +76,12 @@ orrery_program(orrery-sim
   SOURCES
     commands/mutants_command.cc commands/replay_command.cc commands/run_command.cc commands/run_frame.cc commands/sim_main.cc
     commands/serve_command.cc module/simulated_open.cc shrink/shrink_command.cc
+    ${CMAKE_SOURCE_DIR}/storage/rocks/rocks_crc32c.cc
   LIBRARIES
     orrery_sim_interpose orrery_sim_rocks_hooks orrery_campaign orrery_explain orrery_shrink orrery_faults orrery_check_cli
     orrery_raft_explore_command orrery_serve orrery_view
   COMMAND)
+set_property(TARGET orrery-sim PROPERTY ORRERY_PREFERS_STATIC_ROCKSDB ON)
 # What modules may call (module/simulation.h).
 target_link_options(orrery-sim PRIVATE -Wl,--dynamic-list=${CMAKE_CURRENT_SOURCE_DIR}/module/exported.symbols)
 set_property(TARGET orrery-sim APPEND PROPERTY LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/module/exported.symbols)

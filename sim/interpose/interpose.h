@@ -24,13 +24,14 @@ namespace orrery::sim {
 
 /// Where operator new puts things.
 enum class Placement : uint8_t {
-  kPlain,       ///< malloc.
+  kPlain,       ///< A free list for each small size, and malloc for the rest.
   kShuffle,     ///< A random free block of the size class; memory filled with 0xA5.
   kNeverReuse,  ///< Ever higher addresses; memory filled with 0x5C.
 };
 /// "plain", "shuffle", "never-reuse". kInvalidArgument names the text.
 Result<Placement> ParsePlacement(std::string_view name);
 /// For blocks from now on; main() calls it first. `salt` shuffles; take any. False if this build replaces nothing.
+/// The first call also tunes malloc for speed, for the whole process.
 bool SetPlacement(Placement placement, uint64_t salt);
 /// The byte that goes with a placement, for WorldOptions::stack_fill; 0 for plain.
 unsigned char FillOf(Placement placement);
