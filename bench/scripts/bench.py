@@ -33,6 +33,8 @@ timeouts: how long commands and stores take to give up, to refuse and to get pas
 viewer: the time until the page of `orrery-sim view` has painted a run of 200,000 events or more, in headless Chromium.
 campaign: the time and memory of merging 64 shards with 100,000 seeds, and the size and the page of a history of 365 nights. One round;
 fewer seeds and nights below --seconds 5.
+seeds: the simulator's CPU time for 30 fixed seeds of the nightly mix. If ORRERY_OTHER_CHECKOUT names another built checkout, the two
+run in turns, and their fingerprints must be equal.
 etcd: Orrery against etcd, and against RocksDB alone. Three members of etcd and three stores of Orrery, in turns, on the
 loopback and the same disk, both with fsync on, are driven by one load generator: 256-byte values, 64 and 512 clients, puts
 and linearizable gets, closed loop; then both at one offered rate for the tail of the latencies. RocksDB's own group commit
@@ -69,6 +71,7 @@ import bench_rebalance
 import bench_redis
 import bench_restart
 import bench_scaling
+import bench_seeds
 import bench_timeouts
 import bench_values
 import bench_viewer
@@ -288,7 +291,8 @@ PARTS = {"embedded": embedded, "transactions": bench_clients.transactions, "ycsb
          "backup": bench_backup.backup_and_restore, "jobs": bench_jobs.job_queues,
          "viewer": bench_viewer.first_paint, "timeouts": bench_timeouts.timeouts, "rebalance": bench_rebalance.add_a_store,
          "writes": bench_writes.against_release, "restart": bench_restart.restarts, "feed": bench_feed.feed,
-         "campaign": bench_campaign.merge_and_history, "large": bench_large.large, "ratios": bench_large.ratios}
+         "campaign": bench_campaign.merge_and_history, "large": bench_large.large, "ratios": bench_large.ratios,
+         "seeds": bench_seeds.fixed_seeds}
 DEFAULTS = {"seconds": 5.0, "rounds": 3, "megabytes": 1000}
 DEFAULTS_OF_PARTS = {"large": {"seconds": 60.0, "megabytes": 500}, "ratios": {"rounds": 5, "megabytes": 100}}
 
