@@ -1,6 +1,7 @@
 #include "faults/scenario/scenario.h"
 
 #include <fmt/core.h>
+#include <strings.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -239,7 +240,7 @@ Result<std::string> ReadText(const std::filesystem::path& path) {
 }
 
 bool IsPath(const std::string& name_or_path) {
-  return std::filesystem::path(name_or_path).extension() == ".toml";
+  return strcasecmp(std::filesystem::path(name_or_path).extension().c_str(), ".toml") == 0;
 }
 
 }  // namespace

@@ -179,6 +179,12 @@ TEST_CASE("Scenario: an unknown name lists the known ones, an unreadable folder 
   CHECK(LoadScenario("x", "/nonexistent-folder").status().message().find("/nonexistent-folder") != std::string::npos);
 }
 
+TEST_CASE("Scenario: what ends in .toml, in any case, is a path") {
+  CHECK(ScenarioPath("mine", "folder") == "folder/mine.toml");
+  CHECK(ScenarioPath("mine.toml", "folder") == "mine.toml");
+  CHECK(ScenarioPath("MINE.TOML", "folder") == "MINE.TOML");
+}
+
 TEST_CASE("Scenario: every file of the project is readable and has a title") {
   const auto names = ListScenarios("workloads/scenarios");
   REQUIRE(names.ok());
