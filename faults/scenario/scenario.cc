@@ -1,6 +1,7 @@
 #include "faults/scenario/scenario.h"
 
 #include <fmt/core.h>
+#include <strings.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -9,6 +10,7 @@
 
 #include "api/pd/labels.h"
 #include "faults/scenario/placement_shape.h"
+#include "faults/scenario/shared_blocks.h"
 #include "runtime/base/quote.h"
 #include "server/store_config.h"
 #include "server/table_reader.h"
@@ -107,6 +109,7 @@ Status ReadGeneration(TableReader& root, std::string_view file, Scenario& scenar
 
 Status ReadWorkload(const toml::table& table, std::string_view file, Scenario& scenario) {
   TableReader reader(table, file, "workload.");
+  reader.Ignore("use");  // ForEachBlock has read it.
   WorkloadPlan plan;
   plan.name = reader.Text("name", "");
   plan.dimension = reader.Text("dimension", "");
@@ -204,6 +207,7 @@ void CheckEffect(TableReader& reader, const toml::table& table, const FaultPlan&
 
 Status ReadFault(const toml::table& table, std::string_view file, Scenario& scenario) {
   TableReader reader(table, file, "fault.");
+  reader.Ignore("use");  // ForEachBlock has read it.
   FaultPlan plan;
   const std::string kind = reader.Text("kind", "");
   plan.every = reader.Seconds("every_seconds", plan.every, 0.01, kHour);
@@ -236,25 +240,24 @@ Result<std::string> ReadText(const std::filesystem::path& path) {
 }
 
 bool IsPath(const std::string& name_or_path) {
-  return std::filesystem::path(name_or_path).extension() == ".toml";
+  return strcasecmp(std::filesystem::path(name_or_path).extension().c_str(), ".toml") == 0;
 }
 
 }  // namespace
 
 Result<Scenario> ParseScenario(std::string_view text, std::string_view file) {
   Scenario scenario;
-  ORRERY_ASSIGN_OR_RETURN(const toml::table table, ParseToml(text, file));
+  ORRERY_ASSIGN_OR_RETURN(toml::table table, ParseToml(text, file));
   TableReader root(table, file, "");
   scenario.title = root.Text("title", "");
   ORRERY_RETURN_IF_ERROR(ReadCluster(root, file, scenario));
   ORRERY_RETURN_IF_ERROR(ReadRun(root, file, scenario));
   ORRERY_RETURN_IF_ERROR(ReadGeneration(root, file, scenario));
-  for (const toml::table* workload : root.Tables("workload")) {
-    ORRERY_RETURN_IF_ERROR(ReadWorkload(*workload, file, scenario));
-  }
-  for (const toml::table* fault : root.Tables("fault")) {
-    ORRERY_RETURN_IF_ERROR(ReadFault(*fault, file, scenario));
-  }
+  for (const std::string_view key : {"workload", "fault"}) root.Tables(key);  // Checks their types.
+  const auto read_workload = [&](const toml::table& block) { return ReadWorkload(block, file, scenario); };
+  const auto read_fault = [&](const toml::table& block) { return ReadFault(block, file, scenario); };
+  ORRERY_RETURN_IF_ERROR(ForEachBlock(table, kWorkloadBlock, file, read_workload));
+  ORRERY_RETURN_IF_ERROR(ForEachBlock(table, kFaultBlock, file, read_fault));
   ORRERY_RETURN_IF_ERROR(root.FinishListingKeys());
   if (scenario.title.empty()) {
     return Status(StatusCode::kInvalidArgument, std::string(file) + ": title: is missing");
