@@ -219,7 +219,8 @@ void World::StepWallClock(NodeId node, Duration step) {
 
 void World::SetDrift(NodeId node, int64_t drift_ppb) {
   SimNode& machine = Find(*core_, node);
-  machine.clock().SetDrift(drift_ppb, core_->now());
+  // A process that is paused within a turn has already read the time at which that ends, which must not change.
+  machine.clock().SetDrift(drift_ppb, std::max(Now(), LoopBusyUntil(node)).count());
   core_->RecordFault(WorldFault::kClockDrift, machine.actor(), static_cast<uint64_t>(drift_ppb),
                      fmt::format("{} ppb", drift_ppb));
   machine.Settle();

@@ -173,6 +173,25 @@ TEST_CASE("World: the wall clock does not go back when a node is booted right af
   CHECK(after >= before);
 }
 
+TEST_CASE("World: a clock that slows down during a long turn does not fall behind what the process has read") {
+  WorldOptions options = Seeded(5);
+  options.choices.buggify_sites["sim.clock.fresh_jump"] = true;
+  World world(options);
+  AddEchoCluster(world, 1, {});
+  const NodeId one(1);
+  Instant read;
+  REQUIRE(world.RunInNode(one, [&](Runtime& runtime) {
+    const Instant began = runtime.clock.FreshNow();
+    for (int i = 0; i < 1'000'000 && read < began + seconds(1); ++i) read = runtime.clock.FreshNow();
+  }));
+  REQUIRE(world.LoopBusyUntil(one) > world.Now() + milliseconds(900));
+  world.SetDrift(one, -40'000'000);
+  bool has_resumed = false;
+  world.Schedule(world.LoopBusyUntil(one), "resumes", [&] { has_resumed = true; });
+  REQUIRE(world.RunUntil([&] { return has_resumed; }, seconds(60)) == RunOutcome::kConditionMet);
+  CHECK(world.ClockOf(one).value() >= read);
+}
+
 TEST_CASE("World: a disk error is an exit with its reason") {
   World world(Seeded(6));
   AddEchoCluster(world, 2, {.write_every = 10});
