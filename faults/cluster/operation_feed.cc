@@ -7,14 +7,20 @@ namespace orrery::faults {
 std::optional<OperationEntry> DrawnFeed::Next(Duration now, const Pace& pace) {
   // Longer pauses would prolong the phases that wait for a few operations of each client.
   constexpr Duration kLatePauseMax = seconds(1);
+  constexpr uint64_t kRepetitionDrawsMax = 1000;
   const uint64_t ordinal = ++ordinal_;
   Random pauses = random_.Split("pauses").Split(ordinal);
   const Duration pause(ordinal == 1 ? 0 : pauses.Between(pause_.low.count(), pause_.high.count()));
   if (now + pause >= safety_ && !pace.outlasts_faults) return std::nullopt;
   OperationEntry entry{.client = client_, .start = std::min(now + pause, std::max(now, safety_) + kLatePauseMax)};
   if (pace.have_faults_ended) entry.start = now + std::min(pause, kLatePauseMax) + pace.rest;
-  if (!pace.repeats) drawn_by_ = ordinal;
-  entry.operation = workload_.Draw(client_, random_.Split(drawn_by_));
+  entry.operation = workload_.Draw(client_, random_.Split(ordinal));
+  // The details are drawn anew, because they may choose a store that has gone for good.
+  for (uint64_t draw = 1; pace.repeats && entry.operation.kind != last_.kind && draw <= kRepetitionDrawsMax; ++draw) {
+    entry.operation = workload_.Draw(client_, random_.Split(ordinal).Split("repetition").Split(draw));
+  }
+  if (pace.repeats && entry.operation.kind == last_.kind) entry.operation.key = last_.key;
+  last_ = entry.operation;
   entry.operation.ordinal = ordinal;
   return entry;
 }

@@ -17,7 +17,7 @@ class OperationFeed {
   struct Pace {
     bool outlasts_faults = false;  ///< False: no operation begins after the safety phase.
     bool have_faults_ended = false;
-    bool repeats = false;  ///< It does what the last one did.
+    bool repeats = false;  ///< It has the kind and the key of the last one.
     Duration rest{};       ///< The shortest pause before it, once the faults have ended.
   };
 
@@ -44,7 +44,7 @@ class DrawnFeed final : public OperationFeed {
   Random random_;
   Duration safety_;
   uint64_t ordinal_ = 0;
-  uint64_t drawn_by_ = 0;  ///< The ordinal from which the last operation was drawn.
+  Operation last_;
 };
 
 /// Hands out the operations that a capsule lists for a client, in their order.
