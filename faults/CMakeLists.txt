@@ -63,6 +63,7 @@ orrery_test(orrery_disk_crashes_test
   SOURCES inject/disk_crashes_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_faults)
 
+add_subdirectory(decisions)
 add_subdirectory(negative)
 add_subdirectory(readback)
 add_subdirectory(state)
@@ -77,7 +78,7 @@ orrery_program(orrery-sim
     commands/serve_command.cc module/simulated_open.cc shrink/shrink_command.cc
   LIBRARIES
     orrery_sim_interpose orrery_sim_rocks_hooks orrery_campaign orrery_explain orrery_shrink orrery_faults orrery_check_cli
-    orrery_raft_explore_command orrery_serve orrery_view
+    orrery_decisions orrery_raft_explore_command orrery_serve orrery_view
   COMMAND)
 # What modules may call (module/simulation.h).
 target_link_options(orrery-sim PRIVATE -Wl,--dynamic-list=${CMAKE_CURRENT_SOURCE_DIR}/module/exported.symbols)

@@ -16,12 +16,9 @@ orrery_library(orrery_pd_testing
 orrery_test(orrery_pd_test
   SOURCES
     state/records_test.cc state/region_map_test.cc state/pd_state_test.cc decisions_test.cc timestamp_oracle_test.cc
-    operators_test.cc plan/planner_test.cc plan/convergence_test.cc
+    operators_test.cc plan/operator_safety_test.cc plan/planner_test.cc plan/convergence_test.cc
     plan/member_plan_test.cc plan/policy_test.cc region_index_test.cc resolved_marks_test.cc plan/scale_test.cc timeline_test.cc
   LIBRARIES orrery_pd_testing)
-orrery_test(orrery_pd_properties_test
-  SOURCES decision_properties_test.cc store_lifecycle_test.cc
-  LIBRARIES orrery_pd_testing orrery_pd_service)
 orrery_program(orrery_planner_bench SOURCES plan/planner_bench.cc LIBRARIES orrery_pd_testing)
 add_test(NAME orrery_planner_settles COMMAND orrery_planner_bench 60 6000)
 orrery_fuzz_target(orrery_pd_command_fuzz SOURCE fuzz/command_fuzz.cc LIBRARIES orrery_pd)

@@ -5,10 +5,10 @@ orrery_library(orrery_txn
     change_index.cc deadlocks.cc end_commands.cc garbage.cc given_timestamps.cc latches.cc leaders.cc lock_command.cc lock_table.cc lock_waits.cc
     prewrite_command.cc remove_rows.cc resolve_commands.cc wait_graph.cc
   LIBRARIES orrery_kv orrery_region orrery_api)
+orrery_library(orrery_txn_testing SOURCES testing/one_key.cc LIBRARIES orrery_txn orrery_storage_testing)
 orrery_test(orrery_txn_test
-  SOURCES commands_test.cc decide/decide_test.cc decide/properties_test.cc mvcc/records_test.cc mvcc/scan_test.cc store_parts_test.cc
-    testing/one_key.cc
-  LIBRARIES orrery_sim_rocks_hooks orrery_txn orrery_sim orrery_storage_testing)
+  SOURCES commands_test.cc decide/decide_test.cc mvcc/records_test.cc mvcc/scan_test.cc store_parts_test.cc
+  LIBRARIES orrery_sim_rocks_hooks orrery_txn_testing orrery_sim)
 
 orrery_test(orrery_read_caches_test
   SOURCES mvcc/read_caches_test.cc ../storage/testing/sim_harness.cc

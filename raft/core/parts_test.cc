@@ -1,10 +1,8 @@
-// The parts of the core by themselves: quorums, configurations, options, progress and the log.
+// The parts of the core by themselves: configurations, options, progress and the log.
 #include <doctest/doctest.h>
 
 #include "raft/core/codec.h"
 #include "raft/core/model/test_group.h"
-#include "raft/core/quorum.h"
-#include "runtime/base/random.h"
 
 namespace orrery::raft {
 namespace {
@@ -13,101 +11,6 @@ ConfState ConfOf(std::vector<MemberRole> roles) {
   ConfState conf;
   for (size_t i = 0; i < roles.size(); ++i) conf.members.push_back(Member{PeerId(i + 1), roles[i], {}});
   return conf;
-}
-
-MemberRole AnyRole(Random& random) {
-  return MemberRole(random.Below(5));
-}
-
-/// The definition: how many of a half reached `value`.
-bool MajorityReached(const ConfState& conf, bool (*counts)(MemberRole), const std::vector<uint64_t>& values,
-                     uint64_t value) {
-  size_t size = 0;
-  size_t reached = 0;
-  for (size_t i = 0; i < conf.members.size(); ++i) {
-    if (!counts(conf.members[i].role)) continue;
-    ++size;
-    reached += values[i] >= value;
-  }
-  return reached * 2 > size;
-}
-
-bool InNew(MemberRole role) {
-  return VotesInNew(role);
-}
-bool InOld(MemberRole role) {
-  return VotesInOld(role);
-}
-
-TEST_CASE("Raft quorum: the value is the largest that a majority of each half has reached, by definition") {
-  Random random(1);
-  for (int i = 0; i < 5000; ++i) {
-    std::vector<MemberRole> roles(1 + random.Below(7));
-    for (MemberRole& role : roles) role = AnyRole(random);
-    const ConfState conf = ConfOf(roles);
-    if (!conf.Check().ok()) continue;
-    std::vector<uint64_t> values(roles.size());
-    for (uint64_t& value : values) value = random.Below(6);
-    const auto reached = [&](uint64_t value) {
-      return MajorityReached(conf, InNew, values, value) && MajorityReached(conf, InOld, values, value);
-    };
-    uint64_t expected = 0;
-    while (reached(expected + 1)) ++expected;
-    CHECK(QuorumValue(conf, [&](PeerId peer) { return values[peer.value() - 1]; }) == expected);
-  }
-}
-
-TEST_CASE("Raft quorum: an election is won by both halves, lost where one half cannot win any more") {
-  Random random(2);
-  size_t outcomes[3] = {};
-  for (int i = 0; i < 5000; ++i) {
-    std::vector<MemberRole> roles(1 + random.Below(7));
-    for (MemberRole& role : roles) role = AnyRole(random);
-    const ConfState conf = ConfOf(roles);
-    if (!conf.Check().ok()) continue;
-    std::vector<Vote> votes(roles.size());
-    for (Vote& vote : votes) vote = Vote(random.Below(3));
-    std::vector<uint64_t> granted;
-    std::vector<uint64_t> possible;
-    for (const Vote vote : votes) {
-      granted.push_back(vote == Vote::kGranted);
-      possible.push_back(vote != Vote::kRefused);
-    }
-    const bool won = MajorityReached(conf, InNew, granted, 1) && MajorityReached(conf, InOld, granted, 1);
-    const bool can = MajorityReached(conf, InNew, possible, 1) && MajorityReached(conf, InOld, possible, 1);
-    const VoteOutcome expected = won ? VoteOutcome::kWon : can ? VoteOutcome::kPending : VoteOutcome::kLost;
-    const VoteOutcome outcome = CountVotes(conf, [&](PeerId peer) { return votes[peer.value() - 1]; });
-    CHECK(outcome == expected);
-    ++outcomes[static_cast<size_t>(outcome)];
-  }
-  for (const size_t count : outcomes) CHECK(count > 100);
-}
-
-TEST_CASE("Raft quorum: any quorum before a change meets any quorum after it, over random changes") {
-  Random random(3);
-  const auto quorum = [](const ConfState& conf, uint64_t set) {
-    return QuorumValue(conf, [set](PeerId peer) { return set >> peer.value() & 1; }) == 1;
-  };
-  for (int i = 0; i < 300; ++i) {
-    ConfState conf = Voters(3);
-    for (int step = 0; step < 6; ++step) {
-      ConfChange change;
-      change.transition = conf.IsJoint() ? ConfChange::Transition::kLeave : ConfChange::Transition(random.Below(3));
-      for (uint64_t peer = 1; peer <= 5 && !conf.IsJoint(); ++peer) {
-        if (!random.Chance(0.4)) continue;
-        change.steps.push_back(ConfChangeStep{ConfChangeStep::Kind(random.Below(3)), PeerId(peer), {}});
-      }
-      const Result<ConfState> next = ApplyConfChange(conf, change);
-      if (!next.ok()) continue;
-      for (uint64_t a = 0; a < 64; a += 2) {
-        if (!quorum(conf, a)) continue;
-        for (uint64_t b = 0; b < 64; b += 2) {
-          if (quorum(*next, b)) REQUIRE((a & b) != 0);
-        }
-      }
-      conf = *next;
-    }
-  }
 }
 
 TEST_CASE("Raft configuration: bad changes are named") {

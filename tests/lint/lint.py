@@ -103,6 +103,7 @@ MAY_INCLUDE = {
     "workloads/tikv/": ["runtime/", "client/", "api/", "workloads/", PROTOCOL, "server/tikv/tikv_keys.h"],
     "faults/": ["runtime/", "sim/", "workloads/", "server/", "client/", "embedded/", "storage/", "raft/", "api/", KV, "pd/",
                 PROTOCOL, *REDIS_LAYERS, RECOVERY, "txn/mvcc/", WEB, BACKUP],
+    "faults/decisions/": ["runtime/", "sim/exit_codes.h", "server/", "storage/", "raft/", "api/", KV, "txn/", "pd/", RECOVERY],
     "faults/state/": ["runtime/", "sim/", "server/", "storage/", "raft/", "api/", KV, "txn/", "pd/", PROTOCOL, *REDIS_LAYERS,
                       "faults/"],
     **{folder: ["", *OWN_LAYERS] for folder in ("bench/", "ci/", "cli/", "tests/")},

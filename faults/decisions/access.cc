@@ -1,4 +1,4 @@
-#include <doctest/doctest.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>
@@ -8,15 +8,15 @@
 
 #include "api/access/access_policy.h"
 #include "api/keys/keys.h"
+#include "faults/decisions/subjects.h"
 #include "pd/access_decisions.h"
 #include "pd/keyspaces.h"
-#include "runtime/base/random.h"
 #include "server/store/access/user_directory.h"
 
 // Generated changes of users, roles and keyspaces go through the placement driver's decisions to a store's directory.
 // What the store then allows is compared, key by key, with plain sets of what was granted and not taken back.
 
-namespace orrery {
+namespace orrery::faults::decisions {
 namespace {
 
 using accesspb::Change;
@@ -33,34 +33,35 @@ struct PlainGrant {
 
 class DrawnPolicy {
  public:
-  explicit DrawnPolicy(uint64_t seed) : random_(seed) {
+  explicit DrawnPolicy(Trial& trial) : trial_(trial), random_(trial.random) {
     Apply({.decided_on = state_.decided_at(), .records = {ClusterVersion{kClusterVersion}}});
     ToggleTenant();
   }
 
   /// The request is then repeated, at once or late, which must change nothing.
-  void Step(std::map<std::string, int>& seen) {
+  void Step() {
     if (random_.Chance(0.05)) return ToggleTenant();
     accesspb::ChangeRequest& request = sent_.emplace_back();
     request.set_id(sent_.size());
     request.set_revision(state_.access().revision);
     const bool is_valid =
         random_.Chance(0.4) ? ChangeUser(*request.mutable_change()) : ChangeRole(*request.mutable_change());
+    trial_.Note(request.change().ShortDebugString());
     accesspb::ChangeResponse response;
     const Result<PdCommand> command = DecideAccess(state_, request, response);
-    REQUIRE(command.ok() == is_valid);
+    ORRERY_ASSERT(command.ok() == is_valid);
     if (!is_valid) return sent_.pop_back();
     Apply(*command);
-    ++seen[Change::Kind_Name(request.change().kind())];
-    CHECK(DecideAccess(state_, sent_[random_.Below(sent_.size())], response).value().records.empty());
+    trial_.Saw(Change::Kind_Name(request.change().kind()));
+    ORRERY_ASSERT(DecideAccess(state_, sent_[random_.Below(sent_.size())], response).value().records.empty());
   }
 
-  void Compare(std::map<std::string, int>& seen) {
+  void Compare() {
     const UserDirectory directory(AccessSnapshotOf(state_).value());
     for (const std::string name : {"ann", "bob"}) {
       const accesspb::User* const user = directory.Find(name);
-      REQUIRE((user != nullptr) == users_.contains(name));
-      for (int i = 0; user != nullptr && i < 6; ++i) CompareOnce(*directory.RightsOf(*user), seen);
+      ORRERY_ASSERT((user != nullptr) == users_.contains(name));
+      for (int i = 0; user != nullptr && i < 6; ++i) CompareOnce(*directory.RightsOf(*user));
     }
   }
 
@@ -80,6 +81,7 @@ class DrawnPolicy {
     state_.Apply(state_.decided_at().Next(), command, [](ByteView, std::optional<ByteView>) {});
   }
   void ToggleTenant() {
+    trial_.Note(tenant_ == 0 ? "create the keyspace tenant" : "delete the keyspace tenant");
     Apply(
         (tenant_ == 0 ? DecideKeyspace(state_, "tenant") : DecideKeyspaceDeletion(state_, "tenant", tenant_)).value());
     tenant_ = tenant_ == 0 ? LiveKeyspaces(state_).at("tenant") : 0;
@@ -147,36 +149,39 @@ class DrawnPolicy {
            (grant.permission == wanted || grant.permission == accesspb::ADMIN);
   }
 
-  void CompareOnce(const Rights& rights, std::map<std::string, int>& seen) {
+  void CompareOnce(const Rights& rights) {
     std::vector<PlainGrant> grants;
     for (const std::string& role : users_.at(rights.user()))
       grants.insert(grants.end(), roles_[role].begin(), roles_[role].end());
-    CHECK(rights.cluster_admin() == (std::ranges::count(grants, PlainGrant{accesspb::ADMIN, "*"}) > 0));
+    ORRERY_ASSERT(rights.cluster_admin() == (std::ranges::count(grants, PlainGrant{accesspb::ADMIN, "*"}) > 0));
     const uint64_t kind = random_.Below(4);
     const auto mode = static_cast<accesspb::Mode>(1 + kind);
     const DataScope scope{static_cast<DataKind>(kind),
                           mode == accesspb::CHANNEL ? 0 : static_cast<uint32_t>(random_.Below(3))};
     const uint64_t bit = random_.Below(3);
     const Permissions wanted = std::array{kMayRead, kMayWrite, kMayAdminister}[bit];
+    trial_.Note(fmt::format("  what {} may do: permission {}, mode {}, keyspace or database {}", rights.user(), 1 + bit,
+                            1 + kind, scope.id));
     std::vector<bool> allowed;
     for (const Bytes& key : keys_) {
       allowed.push_back(std::ranges::any_of(grants, [&](const PlainGrant& grant) {
         return Gives(grant, mode, scope.id, key, static_cast<accesspb::Permission>(1 + bit));
       }));
-      CHECK(rights.AllowsKey(scope, key, wanted) == allowed.back());
+      ORRERY_ASSERT_THAT(rights.AllowsKey(scope, key, wanted) == allowed.back(), "the key " + Printable(key));
     }
     for (int i = 0; i < 10; ++i) {
       const size_t begin = random_.Below(keys_.size());
       const size_t end = begin + 1 + random_.Skewed(keys_.size() - begin);
       const auto count = static_cast<size_t>(std::count(allowed.begin() + static_cast<ptrdiff_t>(begin),
                                                         allowed.begin() + static_cast<ptrdiff_t>(end), true));
-      CHECK(rights.CheckRange(scope, keys_[begin], end == keys_.size() ? "" : keys_[end], wanted).ok() ==
-            (count == end - begin));
-      ++seen[count == 0 ? "forbidden range" : (count == end - begin ? "allowed range" : "partly allowed range")];
+      ORRERY_ASSERT(rights.CheckRange(scope, keys_[begin], end == keys_.size() ? "" : keys_[end], wanted).ok() ==
+                    (count == end - begin));
+      trial_.Saw(count == 0 ? "forbidden range" : (count == end - begin ? "allowed range" : "partly allowed range"));
     }
   }
 
-  Random random_;
+  Trial& trial_;
+  Random& random_;
   const std::vector<Bytes> keys_ = Keys();
   PdState state_;
   std::vector<accesspb::ChangeRequest> sent_;  ///< Those that took effect.
@@ -185,21 +190,24 @@ class DrawnPolicy {
   std::map<std::string, std::vector<PlainGrant>> roles_;
 };
 
-TEST_CASE("Access properties: a user may use exactly the keys that its present grants name") {
-  std::map<std::string, int> seen;
-  for (uint64_t seed = 0; seed < 30; ++seed) {
-    CAPTURE(seed);
-    DrawnPolicy policy(seed);
-    for (int step = 0; step < 60; ++step) {
-      policy.Step(seen);
-      if (step % 5 == 4) policy.Compare(seen);
-    }
-  }
-  for (const std::string name : {"DELETE_USER", "REVOKE_ROLES", "DELETE_ROLE", "REMOVE_GRANTS", "forbidden range",
-                                 "allowed range", "partly allowed range"}) {
-    CHECK_MESSAGE(seen[name] >= 10, name, " occurred ", seen[name], " times");
+void TryAccess(Trial& trial) {
+  DrawnPolicy policy(trial);
+  for (int step = 0; step < 60; ++step) {
+    policy.Step();
+    if (step % 5 == 4) policy.Compare();
   }
 }
 
 }  // namespace
-}  // namespace orrery
+
+Subject AccessSubject() {
+  return {.name = "access",
+          .law = "a user may use exactly the keys that its present grants name",
+          .run = TryAccess,
+          .states = 2,
+          .least = 10,
+          .cases = {"DELETE_USER", "REVOKE_ROLES", "DELETE_ROLE", "REMOVE_GRANTS", "forbidden range", "allowed range",
+                    "partly allowed range"}};
+}
+
+}  // namespace orrery::faults::decisions

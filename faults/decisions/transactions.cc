@@ -1,4 +1,3 @@
-#include <doctest/doctest.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -7,20 +6,20 @@
 #include <string>
 #include <vector>
 
-#include "runtime/base/random.h"
+#include "faults/decisions/subjects.h"
 #include "txn/decide/garbage.h"
 #include "txn/mvcc/version_key.h"
 #include "txn/testing/one_key.h"
 
 // Generated sequences of commands on one key. The judge knows only what was answered so far, and nothing of records.
 
-namespace orrery::txn {
+namespace orrery::faults::decisions {
 namespace {
 
 /// Transactions whose requests come in any order, repeated and late. Every step takes a millisecond.
 class Contest {
  public:
-  Contest(uint64_t seed, std::map<std::string, int>& seen) : random_(seed), seen_(seen) {}
+  explicit Contest(Trial& trial) : trial_(trial), random_(trial.random) {}
 
   void Step() {
     ++now_;
@@ -36,8 +35,8 @@ class Contest {
       case 4:
       case 5: return Commit(*txn);
       case 6: return !txn->is_pessimistic || random_.Chance(0.2) ? RollBack(*txn) : Unlock(*txn);
-      case 7:
-      case 8: return AskStatus(*txn);
+      case 7: return AskStatus(*txn);
+      case 8: return random_.Chance(0.3) ? AskSecondary(*txn) : AskStatus(*txn);
       case 9: return random_.Chance(0.5) ? CommitAtOnce(*txn) : Heartbeat(*txn);
       default: return Read();
     }
@@ -75,11 +74,12 @@ class Contest {
   bool InsertsInVain(const Transaction& txn) const { return txn.write == "insert" && ValueAt(UINT64_MAX) != "nothing"; }
 
   std::string Do(const std::string& command) {
-    const std::string answer = key_.Do(command);
-    story_ += command + ": " + answer + "\n";
+    trial_.Note(command);
+    std::string answer = key_.Do(command);
+    trial_.Note("  " + answer);
     return answer;
   }
-  void Require(bool holds, const char* property) const { REQUIRE_MESSAGE(holds, std::string(property), "\n", story_); }
+  static void Require(bool holds, const char* property) { ORRERY_ASSERT_THAT(holds, property); }
 
   void Begin() {
     Transaction& txn = transactions_.emplace_back(Transaction{.start = now_});
@@ -128,10 +128,10 @@ class Contest {
     const bool is_granted = answer == "locked" || answer.starts_with("locked async");
     const bool is_free = MayTake(txn, txn.is_pessimistic ? txn.as_of : txn.start);
     Require(is_granted == (is_free && !InsertsInVain(txn)), "a prewrite succeeds unless it has a conflict");
-    if (txn.is_rolled_back) ++seen_["prewrite after a rollback"];
-    if (txn.is_open() && !is_free && holder_ == 0) ++seen_["write conflict"];
+    if (txn.is_rolled_back) trial_.Saw("prewrite after a rollback");
+    if (txn.is_open() && !is_free && holder_ == 0) trial_.Saw("write conflict");
     if (txn.is_pessimistic && holder_ == 0 && txn.is_open())
-      ++seen_[is_free ? "harmless lost lock" : "fatal lost lock"];
+      trial_.Saw(is_free ? "harmless lost lock" : "fatal lost lock");
     if (!is_granted) return;
     holder_ = txn.start;
     txn.prewritten = now_;
@@ -146,7 +146,7 @@ class Contest {
     if (!IsPrewritten(txn)) return Require(answer == "no lock", "only a prewritten lock is committed");
     if (answer.starts_with("committed at ")) return NoteCommit(txn, std::to_string(commit));
     Require(answer.starts_with("too early") && commit < now_, "a lock is committed at a fresh timestamp");
-    ++seen_["commit too early"];
+    trial_.Saw("commit too early");
   }
 
   void CommitAtOnce(Transaction& txn) {
@@ -155,14 +155,14 @@ class Contest {
     const std::string committed = "committed at ";
     Require(answer.starts_with(committed) == MayTake(txn, txn.start), "a commit succeeds unless it has a conflict");
     if (!answer.starts_with(committed)) return;
-    ++seen_["one phase"];
+    trial_.Saw("one phase");
     NoteCommit(txn, answer.substr(committed.size()));
   }
 
   void RollBack(Transaction& txn) {
     txn.is_rolled_back = Do(fmt::format("rollback {}", txn.start)) == "rolled back";
     Require(txn.is_rolled_back == txn.commit.empty(), "whatever is not committed can be rolled back");
-    if (!txn.is_rolled_back) ++seen_["rollback after a commit"];
+    if (!txn.is_rolled_back) trial_.Saw("rollback after a commit");
     End(txn);
   }
 
@@ -175,23 +175,39 @@ class Contest {
 
   void AskStatus(Transaction& txn) {
     const bool creates = random_.Chance(0.3);
+    const bool forces = random_.Chance(0.3);
+    const bool met_pessimistic_lock = random_.Chance(0.3);
     const std::string answer =
-        Do(fmt::format("check {0} now={1} caller={1} {2}", txn.start, now_, creates ? "create" : ""));
+        Do(fmt::format("check {0} now={1} caller={1} {2} {3} {4}", txn.start, now_, creates ? "create" : "",
+                       forces ? "force" : "", met_pessimistic_lock ? "pessimistic" : ""));
     if (!txn.commit.empty()) return Require(answer == "committed at " + txn.commit, "a commit is final");
-    const bool has_expired = now_ > txn.start + txn.ttl_ms && !(txn.is_async && IsPrewritten(txn));
+    const bool has_expired = now_ > txn.start + txn.ttl_ms && (forces || !txn.is_async || !IsPrewritten(txn));
     const bool must_end = txn.is_rolled_back || (holder_ == txn.start ? has_expired : creates);
-    txn.is_rolled_back = answer.starts_with("rolled back");
-    Require(txn.is_rolled_back == must_end, "a question ends a dead transaction, and no other");
-    if (holder_ == txn.start) ++seen_[must_end ? "expired" : "alive"];
+    Require(answer.starts_with("rolled back") == must_end, "a question ends a dead transaction, and no other");
+    // Whoever has met a pessimistic lock only removes that, and the transaction may lock the key again.
+    txn.is_rolled_back |= must_end && (!met_pessimistic_lock || IsPrewritten(txn));
+    if (must_end && !txn.is_rolled_back) trial_.Saw("only unlocked");
+    if (holder_ == txn.start) trial_.Saw(must_end ? "expired" : "alive");
     if (must_end) return End(txn);
     if (answer.ends_with("pushed")) newest_read_ = now_;  // The caller reads past the lock.
+  }
+
+  /// The question by which an async commit is resolved. Its answer must stay true.
+  void AskSecondary(Transaction& txn) {
+    const std::string answer = Do(fmt::format("secondary {}", txn.start));
+    if (!txn.commit.empty()) return Require(answer == "committed at " + txn.commit, "a commit is final");
+    if (IsPrewritten(txn)) return Require(answer.starts_with("locked"), "a prewritten secondary stays locked");
+    Require(answer.starts_with("rolled back"), "a secondary that is not prewritten never will be");
+    trial_.Saw(holder_ == txn.start ? "pessimistic secondary" : "missing secondary");
+    txn.is_rolled_back = true;
+    End(txn);
   }
 
   void Read() {
     const uint64_t at = now_ - random_.Skewed(now_ - 1);
     const std::string answer = Do(fmt::format("read {}", at));
     if (answer.starts_with("locked by")) {
-      ++seen_["blocked read"];
+      trial_.Saw("blocked read");
       return Require(holder_ != 0 && holder_ <= at && IsPrewritten(Holder()) && Holder().write != "lock",
                      "only a write that may commit before a read blocks it");
     }
@@ -199,10 +215,9 @@ class Contest {
     newest_read_ = std::max(newest_read_, at);
   }
 
-  Random random_;
-  std::map<std::string, int>& seen_;
+  Trial& trial_;
+  Random& random_;
   testing::OneKey key_;
-  std::string story_;
   uint64_t now_ = 10;
   std::vector<Transaction> transactions_;
   uint64_t holder_ = 0;  ///< The start of the transaction that has the lock; 0: none has.
@@ -211,57 +226,66 @@ class Contest {
   std::map<uint64_t, std::string> values_ = {{0, "nothing"}};  ///< By commit timestamp.
 };
 
-TEST_CASE("Decide properties: outcomes are final, reads repeatable, conflicts found, and nothing else is refused") {
-  std::map<std::string, int> seen;
-  for (uint64_t seed = 0; seed < 200; ++seed) {
-    CAPTURE(seed);
-    Contest contest(seed, seen);
-    for (int step = 0; step < 120; ++step) contest.Step();
-  }
-  for (const std::string name :
-       {"prewrite after a rollback", "write conflict", "harmless lost lock", "fatal lost lock", "commit too early",
-        "one phase", "rollback after a commit", "expired", "alive", "blocked read"}) {
-    CHECK_MESSAGE(seen[name] >= 3, name, " occurred ", seen[name], " times");
-  }
+void TryTransactions(Trial& trial) {
+  Contest contest(trial);
+  for (int step = 0; step < 120; ++step) contest.Step();
 }
 
-TEST_CASE("Garbage properties: no part of a removal changes a read, and the whole leaves only what is read") {
-  int deletes_over_puts = 0;
-  for (uint64_t seed = 0; seed < 300; ++seed) {
-    CAPTURE(seed);
-    Random random(seed);
-    std::vector<Version> versions;
-    std::set<std::pair<ColumnFamily, Bytes>> rows;
-    for (uint64_t commit = 2 * random.Below(7); commit > 0; commit -= 2) {
-      CommitRecord record{.kind = static_cast<CommitKind>(random.Below(4)), .start = Timestamp(commit - 1)};
-      if (record.kind == CommitKind::kPut && random.Chance(0.5)) record.value = "short";
-      if (record.kind == CommitKind::kPut && !record.value)
-        rows.emplace(ColumnFamily::kData, VersionKey("k", record.start));
-      rows.emplace(ColumnFamily::kWrite, VersionKey("k", Timestamp(commit)));
-      versions.push_back({.commit = Timestamp(commit), .record = record});
-    }
-    // The rows from which a reader gets its value.
-    const auto read = [&]() -> std::set<std::pair<ColumnFamily, Bytes>> {
-      for (const Version& version : versions) {
-        const std::pair record(ColumnFamily::kWrite, VersionKey("k", version.commit));
-        if (!rows.contains(record) || !version.record.changes()) continue;
-        if (version.record.kind == CommitKind::kDelete) break;
-        const std::pair value(ColumnFamily::kData, VersionKey("k", version.record.start));
-        return {record, rows.contains(value) ? value : record};
-      }
-      return {};
-    };
-    const auto needed = read();
-    const auto is_put = [](const Version& version) { return version.record.kind == CommitKind::kPut; };
-    deletes_over_puts += needed.empty() && std::ranges::any_of(versions, is_put) ? 1 : 0;
-    for (const RowChange& row : DecideGarbage("k", versions)) {
-      CHECK((!row.value && rows.erase({row.family, row.key}) == 1));
-      CHECK((read() == needed));
-    }
-    CHECK((rows == needed));
+void TryGarbage(Trial& trial) {
+  Random& random = trial.random;
+  std::vector<txn::Version> versions;
+  std::set<std::pair<ColumnFamily, Bytes>> rows;
+  for (uint64_t commit = 2 * random.Below(7); commit > 0; commit -= 2) {
+    txn::CommitRecord record{.kind = static_cast<txn::CommitKind>(random.Below(4)), .start = Timestamp(commit - 1)};
+    if (record.kind == txn::CommitKind::kPut && random.Chance(0.5)) record.value = "short";
+    if (record.kind == txn::CommitKind::kPut && !record.value)
+      rows.emplace(ColumnFamily::kData, txn::VersionKey("k", record.start));
+    rows.emplace(ColumnFamily::kWrite, txn::VersionKey("k", Timestamp(commit)));
+    trial.Note(fmt::format("commit {}: kind {}, short value {}", commit, static_cast<int>(record.kind),
+                           record.value.has_value()));
+    versions.push_back({.commit = Timestamp(commit), .record = record});
   }
-  CHECK(deletes_over_puts > 10);
+  // The rows from which a reader gets its value.
+  const auto read = [&]() -> std::set<std::pair<ColumnFamily, Bytes>> {
+    for (const txn::Version& version : versions) {
+      const std::pair record(ColumnFamily::kWrite, txn::VersionKey("k", version.commit));
+      if (!rows.contains(record) || !version.record.changes()) continue;
+      if (version.record.kind == txn::CommitKind::kDelete) break;
+      const std::pair value(ColumnFamily::kData, txn::VersionKey("k", version.record.start));
+      return {record, rows.contains(value) ? value : record};
+    }
+    return {};
+  };
+  const auto needed = read();
+  const auto is_put = [](const txn::Version& version) { return version.record.kind == txn::CommitKind::kPut; };
+  if (needed.empty() && std::ranges::any_of(versions, is_put)) trial.Saw("delete over a put");
+  for (const RowChange& row : txn::DecideGarbage("k", versions)) {
+    trial.Note(fmt::format("remove {} from family {}", Printable(row.key), static_cast<int>(row.family)));
+    ORRERY_ASSERT(!row.value && rows.erase({row.family, row.key}) == 1);
+    ORRERY_ASSERT(read() == needed);
+  }
+  ORRERY_ASSERT(rows == needed);
 }
 
 }  // namespace
-}  // namespace orrery::txn
+
+Subject TransactionsSubject() {
+  return {.name = "transactions",
+          .law = "outcomes are final, reads are repeatable, conflicts are found, and nothing else is refused",
+          .run = TryTransactions,
+          .states = 10,
+          .cases = {"prewrite after a rollback", "write conflict", "harmless lost lock", "fatal lost lock",
+                    "commit too early", "one phase", "rollback after a commit", "expired", "alive", "blocked read",
+                    "only unlocked", "pessimistic secondary", "missing secondary"}};
+}
+
+Subject GarbageSubject() {
+  return {.name = "garbage",
+          .law = "no part of a removal changes a read, and the whole leaves only what is read",
+          .run = TryGarbage,
+          .states = 15,
+          .least = 11,
+          .cases = {"delete over a put"}};
+}
+
+}  // namespace orrery::faults::decisions

@@ -1,7 +1,7 @@
 // The life of stores at the placement driver, on generated histories. Each request must be refused if and only if a
 // stated reason applies, and the records and the leader's view must equal a plain model after every step.
 
-#include <doctest/doctest.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>
@@ -11,19 +11,18 @@
 #include <utility>
 #include <vector>
 
+#include "faults/decisions/subjects.h"
 #include "pd/cluster_view.h"
 #include "pd/decisions.h"
 #include "pd/plan/outlook.h"
 #include "pd/service/pd_leader.h"
-#include "runtime/base/random.h"
 
-namespace orrery {
+namespace orrery::faults::decisions {
 namespace {
 
 class StoreHistory {
  public:
-  /// `seen` counts the cases that occur.
-  StoreHistory(uint64_t seed, std::map<std::string, int>& seen) : random_(seed), seen_(seen) {
+  explicit StoreHistory(Trial& trial) : trial_(trial), random_(trial.random) {
     replicas_ = 1 + static_cast<uint32_t>(random_.Below(3));
     Apply(DecideInitialise(state_, kCluster, replicas_, {.silent_after = kSilentAfter, .down_after = kDownAfter})
               .value());
@@ -32,6 +31,7 @@ class StoreHistory {
 
   void Step() {
     const StoreId id(1 + random_.Below(kStores));
+    trial_.Note(fmt::format("store {}, of {}", id.value(), Describe()));
     switch (random_.Below(12)) {
       case 0: Drain(id); break;
       case 1: random_.Chance(0.3) ? Keep(id) : ChangeReplicas(); break;
@@ -77,6 +77,15 @@ class StoreHistory {
     }
     return lives;
   }
+  std::string Describe() const {
+    std::string text = fmt::format("a cluster with {} replicas", replicas_);
+    for (const auto& [id, store] : stores_) {
+      text += fmt::format("; {}: disk {}, {}, state {}, unheard for {} s", id.value(),
+                          store.record.life.incarnation.value(), store.record.address,
+                          static_cast<int>(store.record.state), store.unheard.count());
+    }
+    return text;
+  }
   /// Mostly the registered one.
   StoreLife DrawLife(StoreId id) {
     if (stores_.contains(id) && random_.Chance(0.6)) return stores_.at(id).record.life;
@@ -92,7 +101,7 @@ class StoreHistory {
     view_.Learn(state_);
     return code;
   }
-  void Apply(const PdCommand& command) { REQUIRE(TryApply(command) == StatusCode::kOk); }
+  void Apply(const PdCommand& command) { ORRERY_ASSERT(TryApply(command) == StatusCode::kOk); }
 
   /// Returns whether the request was granted. Its repetition must succeed, and change nothing.
   template <class Decide>
@@ -103,13 +112,14 @@ class StoreHistory {
     }
     const Result<PdCommand> command = decide();
     const std::string expected = request + ": " + (reasons.empty() ? "granted" : reasons.front());
-    REQUIRE_MESSAGE(command.ok() == reasons.empty(), expected, ", but ", command.status().ToString());
-    if (reasons.size() <= 1) ++seen_[expected];
+    trial_.Note(fmt::format("  {}; the answer is {}", expected, command.status().ToString()));
+    ORRERY_ASSERT(command.ok() == reasons.empty());
+    if (reasons.size() <= 1) trial_.Saw(expected);
     if (!command.ok()) return false;
     if (command->records.empty()) return true;
     Apply(*command);
     earlier_.push_back(*command);
-    REQUIRE(decide().value().records.empty());
+    ORRERY_ASSERT(decide().value().records.empty());
     return true;
   }
 
@@ -119,6 +129,7 @@ class StoreHistory {
     if (stores_.contains(id) && random_.Chance(0.4)) asked.address = stores_.at(id).record.address;
     asked.labels["zone"] = std::to_string(random_.Below(2));
     asked.doors["redis"] = std::to_string(random_.Below(2));
+    trial_.Note(fmt::format("  disk {} registers at {}", asked.life.incarnation.value(), asked.address));
     const StoreRecord before = stores_.contains(id) ? stores_.at(id).record : StoreRecord();
     const bool keeps_disk = before.life == asked.life;
     Obstacles obstacles = {{"other cluster", asked.cluster != kCluster},
@@ -136,7 +147,7 @@ class StoreHistory {
     Store& store = stores_[id];
     if (!keeps_disk) store.unheard = seconds(0);
     if (!keeps_disk && before.life.store.valid()) {
-      ++seen_[Is(id, StoreState::kDraining) ? "new disk while draining" : "new disk"];
+      trial_.Saw(Is(id, StoreState::kDraining) ? "new disk while draining" : "new disk");
       store.record.past.push_back(before.life.incarnation);
     }
     store.record.life = asked.life;
@@ -194,8 +205,8 @@ class StoreHistory {
   void Beat(StoreId id) {
     const StoreLife life = DrawLife(id);
     const bool counts = IsMember(id) && stores_.at(id).record.life == life;
-    REQUIRE(view_.HearStore({.life = life}).ok() == counts);
-    ++seen_[counts ? "heard" : "not heard"];
+    ORRERY_ASSERT(view_.HearStore({.life = life}).ok() == counts);
+    trial_.Saw(counts ? "heard" : "not heard");
     if (counts) stores_.at(id).unheard = seconds(0);
   }
 
@@ -210,7 +221,7 @@ class StoreHistory {
   /// The next leader knows only the stored rows, and gives every store time to report.
   void ChangeLeader() {
     state_ = PdState();
-    for (const auto& [name, value] : rows_) REQUIRE(state_.Restore(name, value).ok());
+    for (const auto& [name, value] : rows_) ORRERY_ASSERT(state_.Restore(name, value).ok());
     view_ = ClusterView(state_);
     view_.Advance(now_);
     for (auto& [id, store] : stores_) store.unheard = seconds(0);
@@ -219,15 +230,15 @@ class StoreHistory {
   /// A decision on an earlier state must not undo a later one.
   void ApplyLate() {
     if (earlier_.empty()) return;
-    REQUIRE(TryApply(earlier_[random_.Below(earlier_.size())]) == StatusCode::kConflict);
+    ORRERY_ASSERT(TryApply(earlier_[random_.Below(earlier_.size())]) == StatusCode::kConflict);
   }
 
   void CheckRecords() const {
-    REQUIRE(state_.cluster().replicas == replicas_);
-    REQUIRE(state_.stores().size() == stores_.size());
-    REQUIRE(view_.stores().size() == stores_.size());
+    ORRERY_ASSERT(state_.cluster().replicas == replicas_);
+    ORRERY_ASSERT(state_.stores().size() == stores_.size());
+    ORRERY_ASSERT(view_.stores().size() == stores_.size());
     for (const auto& [id, store] : stores_) {
-      REQUIRE((state_.stores().at(id) == store.record && view_.stores().at(id).record == store.record));
+      ORRERY_ASSERT(state_.stores().at(id) == store.record && view_.stores().at(id).record == store.record);
     }
   }
 
@@ -244,13 +255,13 @@ class StoreHistory {
     const Outlook outlook(view_, under_way);
     for (const auto& [id, store] : stores_) {
       const StoreCondition condition = ConditionOf(view_.stores().at(id), view_.config());
-      REQUIRE(condition == ExpectedCondition(id));
-      ++seen_[std::string(StoreConditionName(condition))];
+      ORRERY_ASSERT(condition == ExpectedCondition(id));
+      trial_.Saw(std::string(StoreConditionName(condition)));
       const StoreOutlook* const planned = outlook.Find(id);
-      REQUIRE((planned != nullptr) == IsMember(id));
+      ORRERY_ASSERT((planned != nullptr) == IsMember(id));
       if (planned == nullptr) continue;
-      REQUIRE(planned->MayReceive() == (Is(id, StoreState::kUp) && store.unheard < kSilentAfter));
-      REQUIRE(planned->is_down == (store.unheard >= kDownAfter));
+      ORRERY_ASSERT(planned->MayReceive() == (Is(id, StoreState::kUp) && store.unheard < kSilentAfter));
+      ORRERY_ASSERT(planned->is_down == (store.unheard >= kDownAfter));
     }
   }
 
@@ -261,19 +272,19 @@ class StoreHistory {
       if (Runs(id) && Is(id, StoreState::kUp)) fit.insert(id);
     }
     const Result<PdCommand> founding = DecideFounding(state_, Running());
-    REQUIRE(founding.ok() == (fit.size() >= replicas_));
-    ++seen_[founding.ok() ? "founded" : "not founded"];
+    ORRERY_ASSERT(founding.ok() == (fit.size() >= replicas_));
+    trial_.Saw(founding.ok() ? "founded" : "not founded");
     if (!founding.ok()) return;
     for (const Region& region : std::get<ClusterFacts>(founding->records.back()).founding) {
-      REQUIRE(region.members.size() == replicas_);
+      ORRERY_ASSERT(region.members.size() == replicas_);
       for (const RegionMember& member : region.members) {
-        REQUIRE((fit.contains(member.life.store) && stores_.at(member.life.store).record.life == member.life));
+        ORRERY_ASSERT(fit.contains(member.life.store) && stores_.at(member.life.store).record.life == member.life);
       }
     }
   }
 
-  Random random_;
-  std::map<std::string, int>& seen_;
+  Trial& trial_;
+  Random& random_;
   // The model.
   uint32_t replicas_ = 0;
   std::map<StoreId, Store> stores_;
@@ -287,50 +298,49 @@ class StoreHistory {
   Instant now_ = Instant::FromNanos(0);
 };
 
-TEST_CASE("Store lifecycle properties: a request is refused only for a reason, and never granted against one") {
-  std::map<std::string, int> seen;
-  for (uint64_t seed = 0; seed < 100; ++seed) {
-    StoreHistory history(seed, seen);
-    for (int step = 0; step < 150; ++step) {
-      CAPTURE(seed);
-      CAPTURE(step);
-      history.Step();
-    }
-  }
-  for (const std::string name : {"register: granted",
-                                 "register: other cluster",
-                                 "register: incomplete",
-                                 "register: removed id",
-                                 "register: replaced disk",
-                                 "register: id in use",
-                                 "register: address in use",
-                                 "register: address of a silent store",
-                                 "new disk",
-                                 "new disk while draining",
-                                 "drain: granted",
-                                 "drain: no member",
-                                 "drain: too few left",
-                                 "keep: granted",
-                                 "keep: no member",
-                                 "remove: granted",
-                                 "remove: unknown",
-                                 "remove: not drained",
-                                 "remove: has a replica",
-                                 "remove: unknown region",
-                                 "replicas: granted",
-                                 "replicas: too few stores",
-                                 "heard",
-                                 "not heard",
-                                 "founded",
-                                 "not founded",
-                                 "up",
-                                 "silent",
-                                 "down",
-                                 "draining",
-                                 "tombstone"}) {
-    CHECK_MESSAGE(seen[name] >= 5, name, " occurred ", seen[name], " times");
-  }
+void TryStoreLifecycle(Trial& trial) {
+  StoreHistory history(trial);
+  for (int step = 0; step < 150; ++step) history.Step();
 }
 
 }  // namespace
-}  // namespace orrery
+
+Subject StoreLifecycleSubject() {
+  return {.name = "store-lifecycle",
+          .law = "a request about a store is refused only for a reason, and never granted against one",
+          .run = TryStoreLifecycle,
+          .states = 5,
+          .cases = {"register: granted",
+                    "register: other cluster",
+                    "register: incomplete",
+                    "register: removed id",
+                    "register: replaced disk",
+                    "register: id in use",
+                    "register: address in use",
+                    "register: address of a silent store",
+                    "new disk",
+                    "new disk while draining",
+                    "drain: granted",
+                    "drain: no member",
+                    "drain: too few left",
+                    "keep: granted",
+                    "keep: no member",
+                    "remove: granted",
+                    "remove: unknown",
+                    "remove: not drained",
+                    "remove: has a replica",
+                    "remove: unknown region",
+                    "replicas: granted",
+                    "replicas: too few stores",
+                    "heard",
+                    "not heard",
+                    "founded",
+                    "not founded",
+                    "up",
+                    "silent",
+                    "down",
+                    "draining",
+                    "tombstone"}};
+}
+
+}  // namespace orrery::faults::decisions
