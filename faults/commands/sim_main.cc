@@ -13,6 +13,7 @@
 #include "faults/commands/run_command.h"
 #include "faults/commands/run_frame.h"
 #include "faults/commands/serve_command.h"
+#include "faults/decisions/decisions_command.h"
 #include "faults/explain/explain_command.h"
 #include "faults/module/module.h"
 #include "faults/run/determinism.h"
@@ -139,6 +140,25 @@ void AddExplore(CLI::App& app, Action& action) {
   });
 }
 
+void AddDecisions(CLI::App& app, Action& action) {
+  const auto options = std::make_shared<decisions::CommandOptions>();
+  const auto seeds = std::make_shared<std::string>("1..20");
+  CLI::App* command =
+      app.add_subcommand("decisions", "Check planners and rules on generated states, without a cluster");
+  command->add_option("--seeds", *seeds, "A..B")->capture_default_str();
+  command->add_option("--minutes", options->minutes, "Begin no seed after this time")->check(CLI::Range(0.0, 1e6));
+  command->add_option("--only", options->only, "One subject, as the output names it");
+  command->add_flag("--json", options->as_json, "End with a report in JSON");
+  command->callback([options, seeds, &action] {
+    action = [options, seeds] {
+      const auto range = ParseSeeds(*seeds);
+      if (!range.ok()) return Usage(range.status());
+      std::tie(options->first_seed, options->last_seed) = *range;
+      return decisions::RunCommand(*options);
+    };
+  });
+}
+
 /// Loads the modules of --load, or else those of the simulator that has started this one. The environment hands them on
 /// to every run that a command starts in turn.
 Status LoadModules(std::vector<std::string> paths) {
@@ -201,6 +221,7 @@ int main(int argc, char** argv) {
   orrery::faults::AddShrink(app, orrery::faults::DefaultScenarioFolder(), action);
   orrery::faults::AddCheck(app, action);
   orrery::faults::AddExplore(app, action);
+  orrery::faults::AddDecisions(app, action);
   orrery::faults::AddExplain(app, orrery::faults::DefaultScenarioFolder(), action);
   orrery::faults::AddView(app, orrery::faults::DefaultScenarioFolder(), action);
   orrery::faults::AddServe(app, orrery::faults::DefaultScenarioFolder(), action);
