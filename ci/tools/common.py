@@ -286,14 +286,30 @@ def scenario_names(folder=ROOT / "workloads" / "scenarios"):
                   if not re.search(r"^lying_fsync\s*=\s*true", path.read_text(), re.MULTILINE))
 
 
+# Stands for `orrery-sim decisions` where a script expects the name of a scenario.
+DECISIONS = "decisions"
+
+
+def simulation_arguments(scenario: str, seed: int,
+                         scenarios_dir: pathlib.Path = ROOT / "workloads" / "scenarios") -> list[object]:
+    """The words with which orrery-sim runs one seed, and ends with a report in JSON."""
+    if scenario == DECISIONS:
+        return [DECISIONS, "--json", "--seeds", seed]
+    # Said explicitly: a compiler cache shared by several checkouts may hand out programs with another one's path inside.
+    return ["run", "--json", "--scenario", scenario, "--scenarios-dir", scenarios_dir, "--seed", seed]
+
+
+def seed_words(scenario: str, seed: int) -> str:
+    """The words with which a person repeats that seed."""
+    return f"{DECISIONS} --seeds {seed}" if scenario == DECISIONS else f"run --scenario {scenario} --seed {seed}"
+
+
 def simulate(simulator, scenario, seed, timeout=300, scenarios_dir=ROOT / "workloads" / "scenarios", more=(),
              **options):
     """One seed. Returns (exit code, report): a run without a report, or out of time, has one made up of what is known.
 
     `more`: further words for the command."""
-    # Said explicitly: a compiler cache shared by several checkouts may hand out programs with another one's path inside.
-    command = [simulator, "run", "--json", "--scenario", scenario, "--scenarios-dir", scenarios_dir, "--seed", seed,
-               *more]
+    command = [simulator, *simulation_arguments(scenario, seed, scenarios_dir), *more]
     done = capture(command, timeout, **options)
     report = None
     for line in reversed(done.output.splitlines()):
@@ -316,7 +332,7 @@ def simulate(simulator, scenario, seed, timeout=300, scenarios_dir=ROOT / "workl
 
 
 def repro(scenario, seed, preset="release"):
-    return f"build/{preset}/orrery-sim run --scenario {scenario} --seed {seed}"
+    return f"build/{preset}/orrery-sim {seed_words(scenario, seed)}"
 
 
 # --- Waiting and ports ------------------------------------------------------------------------------------------------

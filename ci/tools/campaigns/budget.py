@@ -43,7 +43,7 @@ JOBS = (
     Job("sanitizers", "sanitizers", 180),
     Job("mutants", "regressions,mutants,shrinking", 180),
     Job("kubernetes", "kubernetes", 70),
-    Job("searches", "models,checkers,explorer", 85),
+    Job("searches", "models,checkers,explorer,decisions", 85),
     Job("benchmarks", "benchmarks", 85),
     Job("mutation", "mutation", 85),
     Job("fuzzing", "fuzzing", 85),

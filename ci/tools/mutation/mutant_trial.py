@@ -15,13 +15,12 @@ import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
 
-from common import EXIT_CODES, ROOT, Failure, start, stop
+from common import EXIT_CODES, Failure, simulation_arguments, start, stop
 
 CLASSES = CAUGHT, UNNOTICED, SAME_FINGERPRINT, NEVER_DIFFERS, NEVER_REACHED, UNDECIDED, REJECTED = (
     "caught", "differs unnoticed", "same fingerprint", "never differs", "never reached", "undecided", "does not compile")
 # Watched, since RLIMIT_AS and RLIMIT_DATA count the untouched pages of Lua's heaps, and make clean seeds fail.
 RESIDENT_BYTES_MAX = 4 << 30
-SCENARIOS = ROOT / "workloads" / "scenarios"
 CLEAN_CPU_SECONDS_MAX = 300
 USAGE_EXIT, UNDECIDED_EXIT = 1, 15
 
@@ -78,10 +77,6 @@ def watch(pid: int, seconds: float, ended: threading.Event) -> None:
         pages = int(pathlib.Path(f"/proc/{pid}/statm").read_text().split()[1])
         if pages * os.sysconf("SC_PAGE_SIZE") > RESIDENT_BYTES_MAX or time.monotonic() > deadline:
             os.kill(pid, signal.SIGKILL)
-
-
-def simulation_arguments(scenario: str, seed: int) -> list[object]:
-    return ["run", "--json", "--scenario", scenario, "--seed", seed, "--scenarios-dir", SCENARIOS]
 
 
 def runner_of(program: pathlib.Path, mutants: int, arguments_of: Callable[[str, int], list[object]] = simulation_arguments,

@@ -1,8 +1,9 @@
 """ci/mutants: how many seeds and how much CPU time the simulator takes to find each planted bug.
 
 For each faults/mutants/*.patch: applies it in a worktree of its own (build/mutants/tree), builds orrery-sim, and runs seeds of
-the scenarios that its header names, or else of all, until an invariant fails or the budget ends. A detection counts only if
-the clean build passes the same seed. Results are kept per patch and tree: a run that was interrupted goes on where it
+the scenarios that its header names, or else of all, until an invariant fails or the budget ends. If none fails, it runs
+`orrery-sim decisions`, which a header may also name as its only scenario. A detection counts only if the clean build passes the
+same seed. Results are kept per patch and tree: a run that was interrupted goes on where it
 stopped. Writes build/results/mutants/COMMIT.json and report.md. Exit code 1 if a mutant survives whose header does not say
 so, or does not compile. See docs/internals/mutants.md.
 """
@@ -17,9 +18,10 @@ import pathlib
 import re
 import sys
 import time
+from typing import Any
 
-from common import (BUILD, CPUS, EXIT_CODES, ROOT, Failure, Worktree, capture, choose, commit, must, run_main, say, section,
-                    scenario_names, simulate, table, write_result)
+from common import (BUILD, CPUS, DECISIONS, EXIT_CODES, ROOT, Failure, Worktree, capture, choose, commit, must, run_main, say,
+                    section, scenario_names, seed_words, simulate, table, write_result)
 from replay.regressions import complaint_of_test
 from rotation import rotated
 
@@ -27,6 +29,7 @@ FOLDER = ROOT / "faults" / "mutants"
 WORK = BUILD / "mutants"
 TREE = Worktree(WORK / "tree")
 MIX = scenario_names()  # In turn, seed by seed.
+DECISION_SEEDS = 100  # For a mutant that no scenario has caught.
 CAUGHT_BY = (10, 11, 12)
 MARKER = "mutant.reached"
 # Runs of a survivor that are looked at for any effect, at most.
@@ -55,7 +58,7 @@ class Mutant:
             raise Failure(f"{shown(path)}: the header names another mutant: {self.fields['Mutant']}")
         self.survives = self.fields.get("Survives")  # Why it is known to survive.
         self.scenarios = re.findall(r"[^,\s]+", self.fields.get("Scenarios", ""))
-        if unknown := set(self.scenarios) - set(MIX):
+        if unknown := set(self.scenarios) - {*MIX, DECISIONS}:
             raise Failure(f"{shown(path)}: no scenario is called {', '.join(sorted(unknown))}")
 
     def hunt_arguments(self, arguments):
@@ -186,8 +189,9 @@ def hunt(simulator, clean, arguments, scenarios=ROOT / "workloads" / "scenarios"
                 result["odd"].append(f"{scenario} {seed}: the clean build fails too ({EXIT_CODES.get(clean_code)})")
             else:
                 result["detections"] += 1
-                result["found"].append({"scenario": scenario, "seed": seed, "signature": report.get("signature", ""),
-                                        "cpu_seconds": report.get("cpu_seconds", 0)})
+                if scenario != DECISIONS:  # These are for ci/shrink-mutants, which needs a cluster's run.
+                    result["found"].append({"scenario": scenario, "seed": seed, "signature": report.get("signature", ""),
+                                            "cpu_seconds": report.get("cpu_seconds", 0)})
                 if not result["caught"]:
                     result.update(caught=True, scenario=scenario, seed=seed, exit_code=code, law=law_of(report),
                                   marker=marker, seeds=result["runs"], cpu_seconds=result["cpu_spent"])
@@ -202,6 +206,17 @@ def hunt(simulator, clean, arguments, scenarios=ROOT / "workloads" / "scenarios"
         result.update(seeds=result["runs"], cpu_seconds=result["cpu_spent"])
         result["story"] = survivor_story(clean, reached, result, scenarios, ends)
     return result
+
+
+def hunt_with_decisions(simulator: pathlib.Path, clean: pathlib.Path, arguments: argparse.Namespace,
+                        scenarios: pathlib.Path, ends: float) -> dict[str, Any]:
+    """The scenarios go first, so that the report shows whether a cluster still catches the mutant."""
+    result: dict[str, Any] = hunt(simulator, clean, arguments, scenarios, ends=ends)
+    if result["caught"] or DECISIONS in arguments.mix or not is_whole(result, arguments):
+        return result
+    only = argparse.Namespace(**{**vars(arguments), "mix": [DECISIONS], "seeds": DECISION_SEEDS})
+    decided: dict[str, Any] = hunt(simulator, clean, only, scenarios, ends=math.inf)
+    return decided if decided["caught"] else result
 
 
 def wilson(hits, runs, z=1.96):
@@ -270,7 +285,7 @@ def row_of(mutant, result, status):
     if status == BROKEN:
         return [mutant.name, status, "-", "-", "-", "-", result["error"]]
     if status == CAUGHT:
-        detail = f"{result['law']}: --scenario {result['scenario']} --seed {result['seed']}"
+        detail = f"{result['law']}: {seed_words(result['scenario'], result['seed'])}"
         detail += "; its header says that it survives" if mutant.survives else ""
     else:
         detail = result["story"]
@@ -304,7 +319,7 @@ def is_whole(result, arguments):
 def in_hunting_order(mutants, day):
     """Rotated, with one in front that is not a known survivor: a short run then has a detection to shrink."""
     order = rotated(mutants, day)
-    first = next((mutant for mutant in order if not mutant.survives), order[0])
+    first = next((mutant for mutant in order if not mutant.survives and mutant.scenarios != [DECISIONS]), order[0])
     return [first, *(mutant for mutant in order if mutant is not first)]
 
 
@@ -322,7 +337,7 @@ def hunt_all(mutants, clean, tree_hash, kept, arguments, scenarios=ROOT / "workl
         if results and time.monotonic() > ends:
             continue
         try:
-            result = hunt(build_mutant(mutant, tree_hash), clean, own, scenarios, ends=ends if results else math.inf)
+            result = hunt_with_decisions(build_mutant(mutant, tree_hash), clean, own, scenarios, ends if results else math.inf)
         except Failure as failure:
             result = {"error": str(failure)}
         else:
@@ -385,7 +400,7 @@ def main():
     arguments = parser.parse_args()
     arguments.dir = arguments.dir.resolve()
     arguments.mix = MIX if arguments.mix == "all" else [name for name in arguments.mix.split(",") if name]
-    if unknown := set(arguments.mix) - set(MIX):
+    if unknown := set(arguments.mix) - {*MIX, DECISIONS}:
         raise Failure(f"--mix: no scenario is called {', '.join(sorted(unknown))}")
     if arguments.jobs < 1 or arguments.detections < 1:
         raise Failure("--jobs and --detections must be at least 1")

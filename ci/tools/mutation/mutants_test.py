@@ -159,7 +159,7 @@ class Verdicts(Patches):
         self.assertEqual(self.report(survived(), caught(), caught()), ("3 mutants: 2 caught, 1 known survivors", 0))
         text = (self.folder / "report.md").read_text()
         self.assertIn("| 01-known | known survivor |", text)
-        self.assertIn("| 5 of 24 | 17.4 % (9.2 to 40.5) | durable-quorum: --scenario disks --seed 1 |", text)
+        self.assertIn("| 5 of 24 | 17.4 % (9.2 to 40.5) | durable-quorum: run --scenario disks --seed 1 |", text)
 
     def test_a_new_survivor_fails(self):
         self.assertEqual(self.report(caught(), survived(), caught()),
@@ -194,6 +194,21 @@ class Time(Patches):
         kept = {}
         self.hunt_all(kept, minutes=0, build=mock.Mock(side_effect=[mutants.Failure("no"), None, None]))
         self.assertEqual(list(kept), [self.plain.hash, self.named.hash])
+
+    def test_decisions_get_the_mutants_that_all_scenarios_have_missed(self):
+        def hunt(failing):
+            def simulate(program, scenario, *_):
+                asked.add(scenario)
+                return 10 if (program, scenario) == ("sim", failing) else 0, {"outcome": "x", "cpu_seconds": 100}
+
+            asked = set()
+            with mock.patch.object(mutants, "simulate", simulate):
+                result = mutants.hunt_with_decisions("sim", "clean", self.named.hunt_arguments(arguments()), "", math.inf)
+            return result.get("scenario"), len(result["found"]), "decisions" in asked
+
+        self.assertEqual(hunt("sql"), ("sql", 5, False))
+        self.assertEqual(hunt("decisions"), ("decisions", 0, True))
+        self.assertEqual(hunt("none"), (None, 0, True))
 
     def test_a_hunt_stops_when_the_time_is_over(self):
         with mock.patch.object(mutants, "simulate", return_value=(0, {"cpu_seconds": 1})):

@@ -22,6 +22,7 @@ import mix
 from common import (
     BUILD,
     CPUS,
+    DECISIONS,
     ROOT,
     Failure,
     build,
@@ -31,20 +32,22 @@ from common import (
     run_main,
     say,
     scenario_names,
+    seed_words,
     simulate,
     stage,
     table,
     write_result,
 )
 from mutation import mutant_build, mutant_trial
-from mutation.mutant_trial import CAUGHT, CLASSES, REJECTED, SAME_FINGERPRINT, UNNOTICED, Run, Verdict
+from mutation.mutant_trial import CAUGHT, CLASSES, NEVER_DIFFERS, REJECTED, SAME_FINGERPRINT, UNNOTICED, Run, Verdict
 from mutation.mutants import wilson
-from mutation.mutation import Mutant
+from mutation.mutation import BOUNDARY, Mutant
 from nightly.coverage import LEFT_OUT
 
 NODE_FOLDERS = ("raft", "txn", "pd", "storage", "server", "client")
 WORK = BUILD / "mutate"
 COMPARED_RUNS = 3
+DECISIONS_SHARE = 0.1  # Of the CPU time that the scenarios get.
 
 
 def changed_lines(diff: str) -> dict[str, set[int]]:
@@ -99,7 +102,9 @@ def candidates(made: mutant_build.Build, arguments: argparse.Namespace) -> list[
 
 def check_switches_are_neutral(clean: Sequence[Run], release: pathlib.Path) -> None:
     """With no mutant active, the cheapest runs must be those of the release build."""
-    for one in sorted((one for one in clean if not one.failure), key=lambda one: one.cpu_seconds)[:COMPARED_RUNS]:
+    passed = sorted((one for one in clean if not one.failure), key=lambda one: one.cpu_seconds)
+    of_clusters = [one for one in passed if one.scenario != DECISIONS]
+    for one in of_clusters[:COMPARED_RUNS] + [one for one in passed if one.scenario == DECISIONS][:1]:
         if simulate(release, one.scenario, one.seed)[1].get("fingerprint") != one.fingerprint:
             raise Failure(f"with no mutant active, {one.scenario} seed {one.seed} differs from the release build")
 
@@ -123,7 +128,21 @@ def failed_seeds(clean: Sequence[Run]) -> list[str]:
 
 def detail_of(verdict: Verdict) -> str:
     run = verdict.witness
-    return f"{run.failure} --scenario {run.scenario} --seed {run.seed}".strip() if run else ""
+    return f"{run.failure} {seed_words(run.scenario, run.seed)}".strip() if run else ""
+
+
+def idle_conditions(sample: Sequence[Mutant], verdicts: Mapping[int, Verdict]) -> list[str]:
+    """The conditions of the sample that the clean pass has evaluated, but that never decided a result."""
+    idle = sorted(sample[number] for number, verdict in verdicts.items() if verdict.status == NEVER_DIFFERS)
+    lines = [f"  {one.path}:{one.line}: {'never equal' if one.kind == BOUNDARY else f'always {one.forced}'.lower()}: {one.code}"
+             for one in idle if one.kind == BOUNDARY or one.forced is not None]
+    return [f"{len(lines)} conditions of the sample never decided a result", *lines]
+
+
+def shares_of(scenarios: Sequence[str]) -> dict[str, float]:
+    """Equal shares of CPU time for those that are named. By default the nightly mix, and the decisions on generated states."""
+    weights = mix.weights(scenario_names())
+    return dict.fromkeys(scenarios, 1.0) or {**weights, DECISIONS: DECISIONS_SHARE * sum(weights.values())}
 
 
 def report(sample: Sequence[Mutant], verdicts: Mapping[int, Verdict], clean: Sequence[Run], command: str) -> int:
@@ -135,13 +154,15 @@ def report(sample: Sequence[Mutant], verdicts: Mapping[int, Verdict], clean: Seq
                                            for folder in sorted({folder for folder, _ in counts})])
     ways = collections.Counter(verdict.witness.failure.split("/")[0] for verdict in verdicts.values()
                                if verdict.status == CAUGHT and verdict.witness)
-    summary = [folders, "", "caught by: " + (", ".join(f"{count} {way}" for way, count in ways.most_common()) or "nothing"),
+    idle = idle_conditions(sample, verdicts)
+    summary = [folders, "", *idle, "", "caught by: " + (", ".join(f"{count} {way}" for way, count in ways.most_common()) or "nothing"),
                *(f"CLEAN SEED FAILED: {line}" for line in failed), f"repeat with: {command}"]
     rows = [{"number": number, "mutant": sample[number].name, "code": sample[number].code, "class": verdict.status,
              "differing seeds": verdict.differing_seeds, "runs": verdict.runs, "CPU s": round(verdict.cpu_seconds, 1),
              "detail": detail_of(verdict)}
             for number, verdict in sorted(verdicts.items(), key=lambda item: (CLASSES.index(item[1].status), sample[item[0]]))]
     path = write_result("mutate", {"command": command, "score": last_line, "mutants": rows, "failed_seeds": failed,
+                                   "idle_conditions": [line.strip() for line in idle[1:]],
                                    "clean_seeds": collections.Counter(one.scenario for one in clean)})
     cells = [list(rows[0]), ["---"] * len(rows[0]),
              *([f"`{value}`" if key == "code" else str(value) for key, value in row.items()] for row in rows)]
@@ -162,7 +183,8 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--since", metavar="COMMIT", help="only lines that have changed since, committed or not")
     parser.add_argument("--paths", type=names, default=[], help=f"files or folders (default {','.join(NODE_FOLDERS)})")
     parser.add_argument("--only", type=names, default=[], metavar="NAMES", help="mutants as a report names them, or FILE:LINE")
-    parser.add_argument("--scenarios", type=names, default=[], help="with equal shares (default: the nightly campaign's mix)")
+    parser.add_argument("--scenarios", type=names, default=[],
+                        help="with equal shares; `decisions` may be one (default: that and the nightly campaign's mix)")
     parser.add_argument("--clean-seconds", type=float, default=400, help="CPU time of the clean pass (default 400)")
     parser.add_argument("--cpu-seconds", type=float, default=30, help="CPU time for each mutant (default 30)")
     parser.add_argument("--minutes", type=float, default=math.inf, help="begin no mutant after this; building comes on top")
@@ -173,7 +195,7 @@ def parse_arguments() -> argparse.Namespace:
     if not all(value > 0 for value in (arguments.sample, arguments.clean_seconds, arguments.cpu_seconds, arguments.minutes,
                                        arguments.jobs)) or (arguments.seed or 0) < 0:
         raise Failure("--seed must be at least 0, and the other numbers above 0")
-    if unknown := set(arguments.scenarios) - set(scenario_names()):
+    if unknown := set(arguments.scenarios) - {*scenario_names(), DECISIONS}:
         raise Failure(f"--scenarios: no scenario is called {', '.join(sorted(unknown))}")
     return arguments
 
@@ -181,7 +203,7 @@ def parse_arguments() -> argparse.Namespace:
 def try_mutants(sample: Sequence[Mutant], rejected: set[int], arguments: argparse.Namespace,
                 seed: int) -> tuple[list[Run], dict[int, Verdict]]:
     ends = time.monotonic() + arguments.minutes * 60
-    weights = dict.fromkeys(arguments.scenarios, 1.0) or mix.weights(scenario_names())
+    weights = shares_of(arguments.scenarios)
     run = mutant_trial.runner_of(WORK / "orrery-sim", len(sample))
     with stage(f"the clean pass, {arguments.clean_seconds:g} CPU s"):
         clean = mutant_trial.clean_pass(run, weights, mix.first_seed(seed), arguments.clean_seconds, arguments.jobs)

@@ -11,6 +11,7 @@ import mix
 from common import Failure
 from mutation import mutant_trial, mutate
 from mutation.mutant_trial import CAUGHT, NEVER_DIFFERS, NEVER_REACHED, SAME_FINGERPRINT, UNDECIDED, UNNOTICED, Run, Verdict
+from mutation.mutation import Mutant
 
 MUTANT = frozenset({0})
 
@@ -72,7 +73,27 @@ class Classes(unittest.TestCase):
                          "caught 75 % (30 to 95) of those that change a run, 60 % of those that differ; 2 CLEAN SEEDS FAILED")
 
 
+class Report(unittest.TestCase):
+    def test_it_lists_the_conditions_that_never_decided_a_result(self):
+        cases = [("operand", "&&", NEVER_DIFFERS), ("operand", "||", NEVER_DIFFERS), ("never", "", NEVER_DIFFERS),
+                 ("boundary", "<", NEVER_DIFFERS), ("statement", "x", NEVER_DIFFERS), ("operand", "&&", UNNOTICED),
+                 ("always", "", NEVER_REACHED)]
+        sample = [Mutant("pd/a.cc", line, 1, kind, line, f"c{line}", 0, 1, detail) for line, (kind, detail, _) in enumerate(cases)]
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        with mock.patch.object(mutate, "write_result", return_value=folder / "x.json"), mock.patch.object(mutate, "say") as say:
+            mutate.report(sample, {number: Verdict(case[2]) for number, case in enumerate(cases)}, [], "ci/mutate")
+        listed = ("4 conditions of the sample never decided a result\n  pd/a.cc:0: always true: c0\n"
+                  "  pd/a.cc:1: always false: c1\n  pd/a.cc:2: always false: c2\n  pd/a.cc:3: never equal: c3\n\n")
+        self.assertIn(listed, (folder / "report.md").read_text())
+        self.assertIn(listed, say.call_args.args[0])
+
+
 class CleanPass(unittest.TestCase):
+    def test_decisions_get_a_share_unless_scenarios_are_named(self):
+        shares = mutate.shares_of([])
+        self.assertAlmostEqual(10 * shares.pop("decisions"), sum(shares.values()))
+        self.assertEqual(mutate.shares_of(["disks"]), {"disks": 1})
+
     def test_dense_gets_half_of_the_cpu_time(self):
         costs = {"dense": 0.5, "everything": 4, "disks": 1, "quiet": 1}
         runs = mutant_trial.clean_pass(lambda scenario, seed, *_: Run(scenario, seed, costs[scenario]), mix.weights(costs),

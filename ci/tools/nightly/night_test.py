@@ -241,7 +241,7 @@ class ProjectStages(Nights):
 
     def test_the_default_night_runs_every_stage_and_uses_its_time(self):
         night = self.night(360, self.project(builds=900))
-        self.assertEqual(night.last_line(), "19 passed, 0 failed")
+        self.assertEqual(night.last_line(), "20 passed, 0 failed")
         self.assertGreater(night.spent(), 0.95 * night.budget)
 
     def test_the_workflow_s_jobs_run_every_stage_once_and_in_its_full_form(self):

@@ -141,6 +141,13 @@ def explorer(seconds: float) -> str:
                       "explorer.log")
 
 
+def decisions(seconds: float, seed: int) -> str:
+    """Planners, rules and command handlers on generated states. The seeds are new, and go on until the time is spent."""
+    first = mix.first_seed(seed)
+    return run_logged([program("orrery-sim"), "decisions", "--seeds", f"{first}..{first + mix.SEEDS_PER_START - 1}",
+                       "--minutes", f"{max(1, seconds) / 60:.2f}"], "decisions.log")
+
+
 def build_clients(_: float) -> None:
     """A client that cannot be built fails, with its reason, when it is run."""
     (BUILD / "clients").mkdir(exist_ok=True)
@@ -282,6 +289,7 @@ def stages(commit: str, day: int, seed: int, seeds: int) -> list[Stage]:
         Stage("checkers", 60, 7, lambda turn: checkers(turn.seconds, day, seed)),
         Stage("soak", 60, 5, lambda turn: soak(turn.seconds, seed)),
         Stage("models", 90, 5, lambda turn: models(turn.seconds, day)),
+        Stage("decisions", 20, 5, lambda turn: decisions(turn.seconds, seed)),
         # It ends early by a twentieth: seeds that have begun, and the reports, take some time more.
         Stage("campaign", 300, 35, lambda turn: campaign.campaign(0.95 * turn.seconds, seed, seeds), endless=True,
               note=campaign.note),

@@ -36,6 +36,7 @@ RUNS = [
     Run(CHECKOUT, "kubernetes --list", r"\nupdate +A rolling update"),  # Its steps need root. The night runs them.
     Run(RELEASE, "nightly 10 --only campaign --seeds 1 --day 0", r"1 seeds green.*matrix: (?s:.*)\n1 passed, 0 failed\n"),
     Run(RELEASE, "nightly 0.5 --only explorer", r"no violation(?s:.*)\n1 passed, 0 failed\n"),
+    Run(RELEASE, "nightly 0.2 --only decisions", r"every decision was right(?s:.*)\n1 passed, 0 failed\n"),
     Run(RELEASE, "checkers --quick --no-figures --count 20 --seed 1", r"\n[1-9]\d* histories, 0 differences"),
     Run(RELEASE, "idle-regions --regions 10 --seconds 1", "written: build/results/idle_regions/"),
     Run(RELEASE, "bench transactions --seconds 1", "written: build/results/transactions/"),
