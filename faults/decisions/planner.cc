@@ -210,20 +210,20 @@ std::string KindOf(const Operator& what) {
 void CheckDue(const DrawnCluster& cluster, const Plan& plan) {
   std::map<RegionId, Purpose> busy;
   std::map<StoreId, uint32_t> arriving;
+  uint32_t moves = 0;
   for (const Operator& what : plan.start) {
     cluster.trial.Saw(KindOf(what));
     busy[what.region] = what.purpose;
     busy.emplace(what.partner, what.purpose);
     for (const Step& step : what.steps) {
-      const bool is_there = cluster.view.regions().Find(what.region)->region.MemberOn(step.store.store) != nullptr;
-      if (step.kind == Step::Kind::kAddLearner && !is_there) ++arriving[step.store.store];
+      if (step.kind != Step::Kind::kAddLearner) continue;
+      const RegionReport& report = *cluster.view.regions().Find(what.region);
+      const RegionMember* const learner = report.region.MemberOn(step.store.store);
+      if (learner == nullptr) ++arriving[step.store.store];
+      if (learner == nullptr || report.IsPending(learner->peer)) ++moves;  // One that lags is still being received.
     }
   }
-  uint32_t moves = 0;
-  for (const auto& [store, count] : arriving) {
-    ORRERY_ASSERT(count <= cluster.view.config().moves_per_store);
-    moves += count;
-  }
+  for (const auto& [store, count] : arriving) ORRERY_ASSERT(count <= cluster.view.config().moves_per_store);
   if (moves >= cluster.view.config().moves_per_store) return;  // Further repairs may have to wait.
   for (size_t i = 0; i < cluster.regions.size(); ++i) {
     const RegionId id = cluster.regions[i].region.id;
