@@ -64,6 +64,7 @@ orrery_test(orrery_disk_crashes_test
   SOURCES inject/disk_crashes_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_faults)
 
+add_subdirectory(decisions)
 add_subdirectory(negative)
 add_subdirectory(readback)
 add_subdirectory(state)
@@ -79,7 +80,7 @@ orrery_program(orrery-sim
     ${CMAKE_SOURCE_DIR}/storage/rocks/rocks_crc32c.cc
   LIBRARIES
     orrery_sim_interpose orrery_sim_rocks_hooks orrery_campaign orrery_explain orrery_shrink orrery_faults orrery_check_cli
-    orrery_raft_explore_command orrery_serve orrery_view
+    orrery_decisions orrery_raft_explore_command orrery_serve orrery_view
   COMMAND)
 set_property(TARGET orrery-sim PROPERTY ORRERY_PREFERS_STATIC_ROCKSDB ON)
 # What modules may call (module/simulation.h).
