@@ -28,6 +28,10 @@ constexpr Duration kStartOutlastsServing = seconds(1);
 /// The n-th operation of a pair in the run crashes its store with this probability, divided by n.
 constexpr double kFirstOperationChance = 1.0 / 16;
 constexpr uint64_t kDowntimeMillisMax = 1000;
+/// A pair is routine if it makes up at least one of so many operations of the run.
+constexpr uint64_t kRoutineOneIn = 16;
+/// For how long clients and faults go on after a crash at a step. It includes the store's downtime.
+constexpr Duration kStepAftermath = seconds(3);
 
 /// Files that differ only in their numbers are of one kind.
 uint64_t PairOf(sim::DiskOpKind kind, std::string_view path) {
@@ -45,7 +49,7 @@ DiskCrashes::DiskCrashes(sim::World& world)
       random_(world.choices().Of(sim::ChoiceStream::kDisk, "crashes")),
       interrupts_starts_(HasFeature(world.choices(), kCrashesInStart)),
       aims_at_rare_operations_(HasFeature(world.choices(), kCrashesAtRareOperations)) {
-  if (!interrupts_starts_ && !aims_at_rare_operations_) return;
+  if (!interrupts_starts_ && !aims_at_rare_operations_ && !procedure_.is_wanted()) return;
   world_.ChooseDiskCrashes(std::bind_front(&DiskCrashes::Choose, this));
 }
 
@@ -56,6 +60,7 @@ DiskCrashes::~DiskCrashes() {
 void DiskCrashes::Start(std::function<void(const FaultEntry&)> witness, std::function<void(StoreId)> restart) {
   ORRERY_ASSERT(!is_active_);
   is_active_ = true;
+  procedure_.IgnoreEarlierHits();
   witness_ = std::move(witness);
   restart_ = std::move(restart);
   for (const NodeId node : world_.nodes()) processes_[node] = {.boot = world_.BootCount(node)};
@@ -74,7 +79,9 @@ std::optional<sim::DiskCrash> DiskCrashes::Choose(NodeId node, sim::DiskOpKind k
   if (IsClientNode(node)) return std::nullopt;
   const uint64_t pair = PairOf(kind, path);
   const uint64_t seen = ++pairs_[pair];
+  ++operations_;
   if (!is_active_) return std::nullopt;
+  if (procedure_.IsPinnedStep(node, seen * kRoutineOneIn >= operations_)) return StrikeAtStep(node, kind, path);
   if (interrupts_starts_ && InterruptsStart(node, pair, seen)) return Strike(node, kind, path);
   const double chance = kFirstOperationChance / static_cast<double>(seen);
   if (!aims_at_rare_operations_ || !random_.Split(pair).Split(seen).Chance(chance)) return std::nullopt;
@@ -102,14 +109,22 @@ bool DiskCrashes::InterruptsStart(NodeId node, uint64_t pair, uint64_t seen_in_r
   return false;
 }
 
-sim::DiskCrash DiskCrashes::Strike(NodeId node, sim::DiskOpKind kind, std::string_view path) {
+sim::DiskCrash DiskCrashes::StrikeAtStep(NodeId node, sim::DiskOpKind kind, std::string_view path) {
+  // An event of its own, because a run and its replay differ in where other events fall.
+  world_.Schedule(world_.Now() + kStepAftermath, "crash_at_step/end", [this] { has_finished_step_ = true; });
+  return Strike(node, kind, path, true);
+}
+
+/// A step is crashed just before its operation, so that a sweep meets every gap between two operations once.
+sim::DiskCrash DiskCrashes::Strike(NodeId node, sim::DiskOpKind kind, std::string_view path, bool is_step) {
   constexpr std::array kPointNames = {"before", "within", "after"};
   const uint64_t boot = world_.BootCount(node);
   Random draw = random_.Split("crash").Split(node.value()).Split(boot);
-  const uint64_t point = draw.Below(kPointNames.size());
+  if (is_step) draw = draw.Split(operations_);
+  const uint64_t point = is_step ? static_cast<uint64_t>(sim::CrashPoint::kBefore) : draw.Below(kPointNames.size());
   const sim::CrashKind how = draw.Chance(0.5) ? sim::CrashKind::kPowerLoss : sim::CrashKind::kProcessKill;
   const Duration downtime = restart_ ? Duration(milliseconds(draw.Skewed(kDowntimeMillisMax))) : Duration(0);
-  const FaultEntry fault{.id = fmt::format("crash_at_operation#{}.{}", node.value(), boot),
+  const FaultEntry fault{.id = fmt::format("crash_at_{}#{}.{}", is_step ? "step" : "operation", node.value(), boot),
                          .kind = how == sim::CrashKind::kPowerLoss ? FaultKind::kPowerLoss : FaultKind::kKill,
                          .lasts = downtime,
                          .targets = {node}};

@@ -4,17 +4,20 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "faults/capsule/fault_entry.h"
+#include "faults/inject/procedure_watch.h"
 #include "runtime/base/random.h"
 #include "sim/world.h"
 
 namespace orrery::faults {
 
 /// Crashes stores and offline commands at operations of their disks, and prefers the pairs of operation and kind of
-/// file that the run has seldom seen (docs/simulate/faults.md). It does nothing in a run without one of its features
-/// (run_features.h). Between events only.
+/// file that the run has seldom seen (docs/simulate/faults.md). It also crashes the step of a procedure that a sweep
+/// has pinned. It does nothing in a run without one of its features (run_features.h). Between events only.
 class DiskCrashes {
  public:
   /// Counts operations from now on, and crashes nobody yet. `world` outlives it.
@@ -30,6 +33,11 @@ class DiskCrashes {
   /// No more crashes fall, and restarts that are due are left to the caller.
   void Stop();
 
+  /// As ProcedureWatch::steps().
+  const std::vector<std::string>& procedure_steps() const { return procedure_.steps(); }
+  /// Whether the store that crashed at the pinned step has had time to recover, so that the faults may end early.
+  bool has_finished_step() const { return has_finished_step_; }
+
  private:
   /// How often each pair of operation and kind of file has occurred.
   using PairCounts = std::map<uint64_t, uint64_t>;
@@ -44,7 +52,8 @@ class DiskCrashes {
 
   std::optional<sim::DiskCrash> Choose(NodeId node, sim::DiskOpKind kind, std::string_view path);
   bool InterruptsStart(NodeId node, uint64_t pair, uint64_t seen_in_run);
-  sim::DiskCrash Strike(NodeId node, sim::DiskOpKind kind, std::string_view path);
+  sim::DiskCrash StrikeAtStep(NodeId node, sim::DiskOpKind kind, std::string_view path);
+  sim::DiskCrash Strike(NodeId node, sim::DiskOpKind kind, std::string_view path, bool is_step = false);
   void CountPhase(NodeId node, std::string_view path);
   bool Serves(NodeId node);
 
@@ -57,6 +66,9 @@ class DiskCrashes {
   std::function<void(const FaultEntry&)> witness_;
   std::function<void(StoreId)> restart_;  ///< Empty with instant restarts.
   PairCounts pairs_;
+  uint64_t operations_ = 0;
+  ProcedureWatch procedure_{world_};
+  bool has_finished_step_ = false;
   std::map<NodeId, Process> processes_;
 };
 

@@ -2,7 +2,9 @@
 
 #include <doctest/doctest.h>
 
+#include <set>
 #include <string>
+#include <vector>
 
 #include "faults/recovery/offline_tool.h"
 #include "faults/scenario/run_features.h"
@@ -79,6 +81,33 @@ TEST_CASE("Disk crashes: one rare file draws more of them than a hundred files o
     at_rare += crashes_in("rare", 1);
   }
   CHECK(at_rare > at_usual);
+}
+
+TEST_CASE("Disk crashes: a sweep crashes each step of a procedure once, after the same prefix") {
+  const auto run = [](uint64_t number, uint64_t expected_crashes) {
+    sim::WorldOptions options;
+    PinCrashStep({"storage.damage.recorded", number}, options.choices);
+    sim::World world(options);
+    world.AddNode(kCrashedMachine, nullptr, {.has_engine = false});
+    DiskCrashes crashes(world);
+    crashes.StartWithInstantRestarts();
+    const Status status = RunOfflineToolToEnd(world, kCrashedMachine, [](Runtime& runtime) {
+      for (int i = 0; i < 100; ++i) {
+        if (i == 50) runtime.probes.Hit("storage.damage.recorded");
+        ORRERY_RETURN_IF_ERROR(WriteFileInJob(runtime, i == 50 ? "rare" : "usual"));
+      }
+      return Status::Ok();
+    });
+    CHECK(status.ok());
+    CHECK(world.FaultCount(sim::WorldFault::kCrashInDisk) == expected_crashes);
+    return crashes.procedure_steps();
+  };
+  // The rare file is created, truncated, written, synced and renamed. Eight routine operations follow.
+  const std::vector<std::string> steps = run(0, 0);
+  REQUIRE(steps.size() == 13);
+  CHECK(std::set(steps.begin(), steps.end()).size() == 13);
+  for (uint32_t step = 1; step <= 13; ++step) CHECK(run(step, 1) == std::vector(steps.begin(), steps.begin() + step));
+  CHECK(run(14, 0) == steps);
 }
 
 TEST_CASE("Disk crashes: an operation has no effect before its crash, and its whole effect after it") {
