@@ -5,9 +5,11 @@
 #include <CLI/CLI.hpp>
 #include <cstdio>
 #include <memory>
+#include <optional>
 
 #include "faults/capsule/capsule.h"
 #include "faults/commands/run_frame.h"
+#include "faults/inject/procedure_watch.h"
 #include "faults/run/recording.h"
 #include "faults/run/simulation.h"
 #include "faults/scenario/scenario.h"
@@ -23,6 +25,7 @@ struct RunArguments {
   std::string folder;
   std::string folder_option;  ///< FolderOption(), for the line that repeats the run.
   uint64_t seed = 1;
+  std::optional<std::string> crash_at;
   std::string capsule_path;
   RunOutputs outputs;
 };
@@ -50,8 +53,12 @@ ExitCode Run(const RunArguments& arguments) {
   if (!kept.ok()) return Complain(kept, ExitCode::kUsage);
   SimulationOptions options;
   options.choices.seed = arguments.seed;
-  options.repro = ReproOf(fmt::format("run --scenario {} --seed {}{}", QuoteForShell(arguments.scenario),
-                                      arguments.seed, arguments.folder_option));
+  const Result<CrashStep> step = arguments.crash_at ? ParseCrashStep(*arguments.crash_at) : CrashStep();
+  if (!step.ok()) return Complain(step.status().Wrap("--crash-at"), ExitCode::kUsage);
+  if (arguments.crash_at) PinCrashStep(*step, options.choices);
+  options.repro =
+      ReproOf(fmt::format("run --scenario {} --seed {}{}{}", QuoteForShell(arguments.scenario), arguments.seed,
+                          arguments.crash_at ? " --crash-at " + *arguments.crash_at : "", arguments.folder_option));
   Recording recording;
   if (!arguments.capsule_path.empty()) options.recording = &recording;
   RunFrame frame;
@@ -67,6 +74,10 @@ ExitCode Run(const RunArguments& arguments) {
   });
   const SimulationReport report = RunSimulation(*scenario, options);
   const ExitCode code = Tell(arguments, recording, report);
+  if (const size_t steps = report.procedure_steps.size(); arguments.crash_at && (steps == 0 || steps != step->number)) {
+    fmt::print(stderr, "orrery-sim: --crash-at crashed no store. The number of steps after {} is {}.\n", step->probe,
+               steps);
+  }
   const Status closed = frame.Close();
   return closed.ok() ? code : Complain(closed, ExitCode::kHarness);
 }
@@ -79,6 +90,9 @@ void AddRun(CLI::App& app, const std::string& scenario_folder, std::function<Exi
   CLI::App* run = app.add_subcommand("run", "Run one seed of a scenario");
   run->add_option("--scenario", arguments->scenario, "Name or file")->capture_default_str();
   run->add_option("--seed", arguments->seed)->check(CLI::NonNegativeNumber)->capture_default_str();
+  run->add_option("--crash-at", arguments->crash_at,
+                  "Crash the first store that hits this probe, so many disk operations later; 0 only counts them")
+      ->type_name("PROBE:STEP");
   run->add_option("--capsule", arguments->capsule_path,
                   "Write the run as a capsule to this file (docs/simulate/capsules.md)");
   AddOutputs(*run, arguments->outputs);

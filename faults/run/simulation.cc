@@ -188,7 +188,7 @@ class Simulation {
     };
     const Duration began = world_.Now();
     const uint64_t last_event = plan_.safety_events == 0 ? UINT64_MAX : world_.events() + plan_.safety_events;
-    const auto is_spent = [&] { return world_.events() >= last_event; };
+    const auto is_spent = [&] { return world_.events() >= last_event || crashes_.has_finished_step(); };
     const RunOutcome outcome = world_.RunUntil([&] { return is_spent() || is_over(); }, plan_.safety);
     if (outcome != RunOutcome::kConditionMet || !is_spent()) return outcome;
     const Duration elapsed = world_.Now() - began;
@@ -507,6 +507,7 @@ class Simulation {
     const FaultTally& tally = plan_.capsule == nullptr ? nemesis_.tally() : replay_.tally();
     report.plans = tally.begun;
     report.left_out = tally.left_out;
+    report.procedure_steps = crashes_.procedure_steps();
     report.probes = world_.ProbeHits();
     report.probes_during_faults = probes_during_faults_.value_or(report.probes);
     report.judged = watch_.Judged();

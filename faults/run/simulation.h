@@ -107,6 +107,7 @@ struct SimulationReport {
   std::map<std::string, uint64_t> probes_during_faults;  ///< Those of them that were hit before the healing.
   std::map<std::string, JudgedShare> judged;  ///< By liveness invariant, before the healing (LivenessWatch::Judged).
   std::map<std::string, uint64_t> costs;      ///< As CostMeter names them.
+  std::vector<std::string> procedure_steps;   ///< With --crash-at, as ProcedureWatch::steps().
   std::vector<StaleEntry> stale;  ///< Replays: faults of the capsule that did not happen, latencies that were not used.
 
   /// One JSON object on one line.

@@ -42,6 +42,7 @@ std::string SimulationReport::ToJson() const {
                          {"probes", probes},
                          {"probes_during_faults", probes_during_faults}};
   for (const auto& [name, share] : judged) json["judged"][name] = {{"judged", share.judged}, {"total", share.total}};
+  if (!procedure_steps.empty()) json["procedure_steps"] = procedure_steps;
   for (const WorkloadReport& workload : workloads) {
     json["workloads"].push_back({{"name", workload.name},
                                  {"law", workload.law.law},
