@@ -10,6 +10,7 @@
 
 #include "faults/campaign/campaign_setup.h"
 #include "faults/campaign/conclusion.h"
+#include "faults/campaign/crash_sweeps.h"
 #include "faults/campaign/history/history_step.h"
 #include "faults/campaign/history/ledger_file.h"
 #include "faults/campaign/history/replay_step.h"
@@ -47,12 +48,6 @@ Result<Night> ReadNight(const std::string& path) {
   ORRERY_RETURN_IF_ERROR(
       ParseResults(text, file, [&](const SeedResult& result, uint64_t) { AddToNight(night, result); }).status());
   return night;
-}
-
-/// A seed that was cut off, even if once only, may come to its end another time.
-bool IsWorthAnotherRun(const SeedResult& result) {
-  const bool cut_off = result.exit_code == static_cast<int>(ExitCode::kUndecided);
-  return !result.finished() && (cut_off || result.signature.starts_with("not_reproduced/undecided/"));
 }
 
 /// Each shard begins with other scenarios, so that together they reach all of them soon.
@@ -100,6 +95,7 @@ class Campaign {
     }
     const ShardEnding ending = watch_.interrupted() ? ShardEnding::kInterrupted : ShardEnding::kFinished;
     record_.wall_seconds = Elapsed();
+    AddSweepFailures(summary_, sweeps_.Tally());
     FollowUp();
     return Report(ending);
   }
@@ -177,6 +173,8 @@ class Campaign {
     };
     ORRERY_RETURN_IF_ERROR(folder_->Begin(IdentityOf(summary_.setup, shard_), options_.resume, take));
     if (folder_->lines() > 0) {
+      // ChooseSetup has refused a record that is there and cannot be read.
+      if (const Result<ShardRecord> begun = ReadShardRecord(options_.out); begun.ok()) sweeps_.Resume(begun->sweeps);
       progress_.Print(fmt::format(
           "resumed {}, with {} finished{}\n", summary_.setup.label, CountText(summary_.results.size(), "seed"),
           cut_off == 0 ? "" : fmt::format(" and {} to run again after being cut off", cut_off)));
@@ -186,6 +184,7 @@ class Campaign {
 
   Status WriteRecord(ShardEnding ending) {
     record_.ending = ending;
+    record_.sweeps = sweeps_.Tally();
     if (!folder_) return Status::Ok();
     record_.result_lines = folder_->lines();
     return folder_->Write(ShardRecord::kFileName, FormatShardRecord(record_));
@@ -227,9 +226,9 @@ class Campaign {
           ORRERY_RETURN_IF_ERROR(runner.Begin(canaries[next_canary++]));
           continue;
         }
-        const std::optional<Schedule::Next> next = Enough() ? std::nullopt : schedule_->Take();
-        if (!next) break;
-        ORRERY_RETURN_IF_ERROR(runner.Begin({.scenario = next->scenario, .seed = next->seed}));
+        const std::optional<SeedJob> job = Enough() ? std::nullopt : NextJob();
+        if (!job) break;
+        ORRERY_RETURN_IF_ERROR(runner.Begin(*job));
       }
       if (runner.running() == 0) break;
       ORRERY_ASSIGN_OR_RETURN(std::optional<SeedRunner::Finished> finished, runner.WaitAny(kPatience));
@@ -242,6 +241,13 @@ class Campaign {
     runner.KillAll();
     progress_.Clear();
     return Status::Ok();
+  }
+
+  std::optional<SeedJob> NextJob() {
+    if (std::optional<SeedJob> step = sweeps_.Take()) return step;
+    const std::optional<Schedule::Next> next = schedule_->Take();
+    if (!next) return std::nullopt;
+    return SeedJob{.scenario = next->scenario, .seed = next->seed};
   }
 
   bool Enough() {
@@ -258,6 +264,12 @@ class Campaign {
 
   Status Take(SeedRunner::Finished finished) {
     SeedResult& result = finished.result;
+    if (finished.job.purpose == SeedJob::Purpose::kSweep) {
+      sweeps_.Done(finished);
+      if (!result.ok()) Announce(result);
+      if (!result.ok() && !IsWorthAnotherRun(result)) ++night_for_ledger_.failures[result.signature];
+      return WriteRecord(ShardEnding::kRunning);
+    }
     const std::string line = ToResultLine(result, finished.report);
     if (finished.job.purpose == SeedJob::Purpose::kCanary) {
       record_.canaries.push_back(line);
@@ -277,8 +289,8 @@ class Campaign {
     const bool excused = ExcuseOf(summary_, result.signature) != nullptr;
     if (!excused) ++failures_;
     const bool first_time = announced_.insert(result.signature).second;
-    progress_.Print(PlainLines(fmt::format("{}FAILED {} seed {}: exit {} {}{}", excused ? "(known) " : "",
-                                           result.scenario, result.seed, result.exit_code, result.signature,
+    progress_.Print(PlainLines(fmt::format("{}FAILED {} {}: exit {} {}{}", excused ? "(known) " : "", result.scenario,
+                                           SeedText(result), result.exit_code, result.signature,
                                            result.confirmed ? ", confirmed" : "")) +
                     (first_time ? PlainLines(result.words, kQuoteMargin) : "") +
                     ReproLineOf(CommandFor(summary_.setup, result, "")));
@@ -291,6 +303,7 @@ class Campaign {
   /// What the summary needs of a result, and the ledger if it is new to it: its counts are summed up and dropped.
   void Keep(SeedResult result, bool for_ledger) {
     schedule_->Learn(result.scenario, result.seed, result.probes, result.cpu_seconds);
+    if (options_.command.empty()) sweeps_.Learn(result);
     if (for_ledger && !IsWorthAnotherRun(result)) {
       AddSightings(for_ledger_, result);
       AddToNight(night_for_ledger_, result);
@@ -348,6 +361,7 @@ class Campaign {
   KnownFailures known_;
   SeedRunnerOptions runner_options_;
   std::optional<Schedule> schedule_;
+  CrashSweeps sweeps_;
   std::optional<ResultsFolder> folder_;
   std::optional<ScratchFolder> scratch_;    ///< For the history's capsules, if there is no other folder.
   std::optional<CampaignHistory> history_;  ///< As it was when the campaign began.

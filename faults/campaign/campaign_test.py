@@ -355,10 +355,43 @@ os.execv({lab.program!r}, [{lab.program!r}, *sys.argv[1:]])
     check("the repro line finds it again", done.returncode == 13, done.stdout + done.stderr)
 
 
+def sweeps(lab):
+    out = lab.folder / "sweeps"
+
+    def sim(*arguments):
+        return subprocess.run([lab.program, *map(str, arguments)], capture_output=True, text=True, timeout=240)
+
+    code, text = lab.run("--scenarios", "tiny", "--seeds", 100, "--canary-seeds", 0, "--jobs", 1, "--out", out)
+    record = json.loads((out / "shard.json").read_text())
+    procedures = record["sweeps"]["procedures"]
+    swept = sum(crashes > 0 for steps in procedures.values() for crashes in steps)
+    check("sweeps run, and do not count as seeds", code == 0 and swept > 0 and f"begun, {swept} step" in text and
+          len(lab.results("sweeps")) == 100 and "100 seeds finished" in text, text)
+
+    run = ["run", "--scenarios-dir", lab.scenarios, "--scenario", "tiny", "--seed", 1, "--json", "--crash-at"]
+    crashed = json.loads(sim(*run, "storage.journal.replayed:2", "--capsule", out / "step.capsule").stdout)
+    replayed = json.loads(sim("replay", out / "step.capsule", "--json").stdout)
+    check("a capsule repeats the crash at a step", len(crashed["procedure_steps"]) == 2 and
+          crashed["fingerprint"] == replayed["fingerprint"] != lab.results("sweeps")[0]["fingerprint"], crashed)
+    check("a wrong step is refused", all(sim(*run, step).returncode == 1 for step in ("no.probe:1", "", "kv.fence.split:49")))
+
+    failure = {"scenario": "tiny", "seed": 1, "exit_code": 10, "outcome": "x", "signature": "safety/x", "crash_at": "a.b:2"}
+    (out / "shard.json").write_text(json.dumps(record | {"sweeps": record["sweeps"] | {"failures": [failure]}}))
+    code, text = lab.run("--scenarios", "tiny", "--seeds", 100, "--canary-seeds", 0, "--jobs", 1, "--out", out, "--resume")
+    merged = sim("merge", out, "--history", lab.folder / "sweeps-history", "--new-history")
+    check("a resumed campaign and a merge keep the failure of a sweep", code == merged.returncode == 10 and
+          all("--crash-at 'a.b:2'" in one and "100 seeds finished" in one for one in (text, merged.stdout)), text + merged.stdout)
+    [example] = json.loads((lab.folder / "sweeps-history/failures.json").read_text())["failures"][0]["examples"]
+    check("and so does the history", example["crash_at"] == "a.b:2", example)
+    del record["sweeps"]
+    (out / "shard.json").write_text(json.dumps(record))
+    check("a shard of 0.4.0 has no sweeps", "crash sweeps: 0 of 0" in sim("merge", out).stdout)
+
+
 def main():
     lab = Lab(sys.argv[1], sys.argv[2])
     for part in (ordinary, failing, blind, limits, full_disk, interrupted, cut_off_then_resumed, one_at_a_time,
-                 replaced_program, changed_scenario, killed_confirmation, odd_numbers, rare_difference):
+                 replaced_program, changed_scenario, killed_confirmation, odd_numbers, rare_difference, sweeps):
         part(lab)
     shutil.rmtree(lab.folder, ignore_errors=True)
     print(f"{len(failures)} failures")

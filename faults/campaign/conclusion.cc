@@ -38,9 +38,11 @@ Status GatherFiles(CampaignSummary& summary, const ConclusionOptions& options) {
       kind.output = FindInFolders(options.folders, stem + kOutputEnding);
       if (options.out.empty()) continue;
       std::string page = FindInFolders(options.folders, stem + kPageEnding);
-      for (std::string* path : {&kind.capsule, &kind.recording, &kind.output, &page}) {
+      std::string whole = cheapest.crash_at.empty() ? "" : FindInFolders(options.folders, stem + kWholeCapsuleEnding);
+      for (std::string* path : {&whole, &kind.capsule, &kind.recording, &kind.output, &page}) {
         ORRERY_RETURN_IF_ERROR(BringInto(options.out, *path));
       }
+      if (kind.capsule.empty()) kind.capsule = whole;
       if (!page.empty()) kind.page = stem + kPageEnding;
     }
   }

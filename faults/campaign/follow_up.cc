@@ -29,4 +29,10 @@ std::string FileStemOf(const std::string& scenario, uint64_t seed) {
   return fmt::format("{}-{}", name, seed);
 }
 
+std::vector<std::string> SourceOf(const SeedResult& result, const std::string& scenario_folder,
+                                  const std::string& folder) {
+  if (!result.crash_at.empty()) return {folder + "/" + FileStemOf(result.scenario, result.seed) + kWholeCapsuleEnding};
+  return {"--scenario", result.scenario, "--scenarios-dir", scenario_folder, "--seed", std::to_string(result.seed)};
+}
+
 }  // namespace orrery::faults

@@ -117,6 +117,7 @@ Status AddShardResults(CampaignSummary& summary, const FoundShard& shard) {
     ORRERY_ASSIGN_OR_RETURN(SeedResult canary, ParseResultLine(line));
     AddCanary(summary, std::move(canary));
   }
+  AddSweepFailures(summary, record.sweeps);
   summary.shards.push_back(record);
   return Status::Ok();
 }
@@ -147,7 +148,9 @@ Status PrepareMerge(const MergeOptions& options, const KnownFailures& known, con
     ORRERY_RETURN_IF_ERROR(AddShardResults(summary, shard));
     conclusion.folders.push_back(shard.folder);
   }
-  for (const SeedResult& result : summary.results) summary.seeds_of_this_part += result.finished() ? 1 : 0;
+  for (const SeedResult& result : summary.results) {
+    summary.seeds_of_this_part += result.finished() && result.crash_at.empty() ? 1 : 0;
+  }
   return options.out.empty() ? Status::Ok() : MakeFolder(options.out);
 }
 

@@ -96,6 +96,10 @@ SeedResult FromObject(const json& object) {
   result.plans = fields.Counts("plans");
   if (object.contains("probes_during_faults")) result.probes_during_faults = fields.Counts("probes_during_faults");
   result.acknowledged_by_workload = AcknowledgedByWorkload(object);
+  result.crash_at = fields.Text("crash_at");
+  for (const json& step : object.value("procedure_steps", json::array())) {
+    if (step.is_string()) result.procedure_steps.push_back(step.get<std::string>());
+  }
   if (const auto code = object.find("command_exit_code"); code != object.end() && code->is_number_integer()) {
     result.command_exit_code = code->get<int>();
   }
@@ -122,6 +126,15 @@ bool SeedResult::finished() const {
   static constexpr std::string_view kUnfinished[] = {"cpu-limit", "wall-limit",      "out-of-memory", "killed",
                                                      "no-report", "harness-crashed", "not-reproduced"};
   return std::find(std::begin(kUnfinished), std::end(kUnfinished), outcome) == std::end(kUnfinished);
+}
+
+bool IsWorthAnotherRun(const SeedResult& result) {
+  const bool cut_off = result.exit_code == static_cast<int>(sim::ExitCode::kUndecided);
+  return !result.finished() && (cut_off || result.signature.starts_with("not_reproduced/undecided/"));
+}
+
+std::string SeedText(const SeedResult& result) {
+  return "seed " + std::to_string(result.seed) + (result.crash_at.empty() ? "" : " with --crash-at " + result.crash_at);
 }
 
 bool IsExitCodeOfRun(int code) {
@@ -152,6 +165,7 @@ std::string ToResultLine(const SeedResult& result, std::string_view run_report) 
   object["spent_seconds"] = result.spent_seconds;
   object["memory_bytes"] = result.memory_bytes;
   object["cpu_seconds"] = result.cpu_seconds;
+  if (!result.crash_at.empty()) object["crash_at"] = result.crash_at;
   return object.dump(-1, ' ', false, json::error_handler_t::replace) + "\n";
 }
 

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "faults/invariants/judged_share.h"
 #include "runtime/base/status.h"
@@ -46,12 +47,20 @@ struct SeedResult {
   std::map<std::string, uint64_t> acknowledged_by_workload;
   std::map<std::string, JudgedShare> judged;  ///< By liveness invariant.
   std::optional<int> command_exit_code;       ///< Of the user's program under `serve`, if it ended.
+  std::string crash_at;  ///< The campaign's: "PROBE:STEP" for a run of a sweep, which does not count as a seed.
+  std::vector<std::string> procedure_steps;  ///< Of such a run: the fingerprint just before each step.
 
   bool ok() const { return exit_code == 0; }
   /// False for a seed that has no result: a limit, a kill or a crash of the harness cut it off, or its two runs do not
   /// agree on more than that. It is reported, never counted.
   bool finished() const;
 };
+
+/// A run that was cut off, even if once only, may come to its end another time.
+bool IsWorthAnotherRun(const SeedResult& result);
+
+/// "seed 7", or "seed 7 with --crash-at PROBE:STEP".
+std::string SeedText(const SeedResult& result);
 
 /// Whether a run can end with this sim::ExitCode: 0, or 10 to 16.
 bool IsExitCodeOfRun(int code);

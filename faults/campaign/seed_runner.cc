@@ -49,6 +49,7 @@ std::vector<std::string> SeedRunner::ArgumentsOf(const SeedJob& job) const {
                                         options_.scenario_folder,
                                         "--seed",
                                         std::to_string(job.seed)};
+  if (!job.crash_at.empty()) arguments.insert(arguments.end(), {"--crash-at", job.crash_at});
   if (!served) return arguments;
   arguments.insert(arguments.end(), {"--record", FilesOf(job) + kRecordingEnding, "--"});
   arguments.insert(arguments.end(), options_.command.begin(), options_.command.end());
@@ -66,8 +67,11 @@ Status SeedRunner::Start(Task task) {
   }
   WorkerLimits limits = options_.limits;
   if (!options_.command.empty()) limits.tail_bytes = kOutputBytesKept;
-  ORRERY_ASSIGN_OR_RETURN(const WorkerPool::Ticket ticket,
-                          pool_.Start(ArgumentsOf(task.job), std::move(environment), limits));
+  std::vector<std::string> arguments = ArgumentsOf(task.job);
+  if (task.first && task.job.purpose == SeedJob::Purpose::kSweep && !options_.folder.empty()) {
+    arguments.insert(arguments.end(), {"--capsule", FilesOf(task.job) + kWholeCapsuleEnding});
+  }
+  ORRERY_ASSIGN_OR_RETURN(const WorkerPool::Ticket ticket, pool_.Start(arguments, std::move(environment), limits));
   tasks_.emplace(ticket, std::move(task));
   return Status::Ok();
 }
@@ -104,12 +108,14 @@ Result<std::optional<SeedRunner::Finished>> SeedRunner::WaitAny(std::chrono::mil
   if (job.capsule.empty() && !options_.command.empty()) return FinishServed(job, worker);
   SeedResult result =
       (job.capsule.empty() ? Classify : ClassifyReplay)(job.scenario, job.seed, worker, options_.limits);
+  result.crash_at = job.crash_at;
   if (task.first) {
     const Standing standing = Confirm(task.first->result, result, job.double_run);
     if (standing == Standing::kSecond) task.first->report = LastLine(worker.output);
     return std::optional(std::move(*task.first));
   }
-  const bool again = job.double_run || (job.purpose == SeedJob::Purpose::kFresh && !result.ok());
+  const bool is_new = job.purpose == SeedJob::Purpose::kFresh || job.purpose == SeedJob::Purpose::kSweep;
+  const bool again = job.double_run || (is_new && !result.ok());
   Finished first{.job = job, .result = std::move(result), .report = std::string(LastLine(worker.output))};
   if (!again) return std::optional(std::move(first));
   task.first = std::move(first);

@@ -19,7 +19,7 @@ struct SeedRunnerOptions {
   uint64_t double_run_every = 0;  ///< As in CampaignOptions.
   WorkerLimits limits;
   std::vector<std::string> command;  ///< If not empty, each seed runs this under `serve`.
-  std::string folder;                ///< Gets the recording and the output of each such seed that fails.
+  std::string folder;                ///< Gets the files of served seeds and of sweeps that fail; empty: none.
 };
 
 /// One seed to run.
@@ -28,6 +28,7 @@ struct SeedJob {
     kFresh,   ///< A failure is confirmed by a second run, except under `serve`, where it need not recur.
     kCanary,  ///< It is run once: it has to fail.
     kReplay,  ///< It failed in an earlier campaign, and is not confirmed again.
+    kSweep,   ///< A run of CrashSweeps. A failure is confirmed by a second run, which records its capsule.
   };
 
   std::string scenario;
@@ -36,7 +37,8 @@ struct SeedJob {
   bool double_run = false;  ///< Even if it is not among those that `double_run_every` chooses.
   std::string capsule;      ///< If not empty, this file is replayed instead of the seed, under `salt`.
   uint64_t salt = 0;
-  size_t tag = 0;  ///< The caller's own.
+  std::string crash_at;  ///< For `run --crash-at`; empty: none.
+  size_t tag = 0;        ///< The caller's own.
 };
 
 /// Runs seeds as child processes: each once, or twice if double runs are wanted or the first failed, the second at once

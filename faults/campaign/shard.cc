@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <functional>
 #include <nlohmann/json.hpp>
 #include <optional>
 
@@ -68,6 +69,43 @@ CampaignSetup ReadSetup(JsonReader reader) {
   return setup;
 }
 
+json ResultsJson(const std::vector<std::string>& lines) {
+  json results = json::array();
+  for (const std::string& line : lines) results.push_back(json::parse(line, nullptr, false));
+  return results;
+}
+
+std::vector<std::string> ReadResults(JsonReader& reader, const std::string& key) {
+  std::vector<std::string> lines;
+  for (const JsonReader& result : reader.Objects(key)) {
+    lines.push_back(result.json().dump());
+    if (!ParseResultLine(lines.back()).ok()) reader.Complain(key, "must hold the results of runs");
+  }
+  return lines;
+}
+
+json SweepsJson(const SweepTally& sweeps) {
+  return {{"procedures", sweeps.procedures},
+          {"runs", sweeps.runs},
+          {"spent_seconds", sweeps.spent_seconds},
+          {"failures", ResultsJson(sweeps.failures)}};
+}
+
+SweepTally ReadSweeps(JsonReader reader) {
+  SweepTally sweeps{.runs = reader.Count("runs"),
+                    .spent_seconds = reader.Number("spent_seconds"),
+                    .failures = ReadResults(reader, "failures")};
+  JsonReader procedures = reader.Object("procedures");
+  for (const auto& [probe, crashes] : procedures.json().items()) {
+    if (crashes.is_array() && std::all_of(crashes.begin(), crashes.end(), std::mem_fn(&json::is_number_unsigned))) {
+      crashes.get_to(sweeps.procedures[probe]);
+    } else {
+      procedures.Complain(probe, "must be a list of counts");
+    }
+  }
+  return sweeps;
+}
+
 }  // namespace
 
 Result<ShardNumber> ParseShardNumber(std::string_view text) {
@@ -125,8 +163,6 @@ std::string DifferenceBetween(const CampaignSetup& a, const CampaignSetup& b) {
 }
 
 std::string FormatShardRecord(const ShardRecord& shard) {
-  json canaries = json::array();
-  for (const std::string& line : shard.canaries) canaries.push_back(json::parse(line, nullptr, false));
   json shrunk = json::array();
   for (const MinimalRun& run : shard.minimal_runs) {
     shrunk.push_back({{"scenario", run.scenario},
@@ -144,7 +180,8 @@ std::string FormatShardRecord(const ShardRecord& shard) {
                        {"result_lines", shard.result_lines},
                        {"jobs", shard.jobs},
                        {"wall_seconds", shard.wall_seconds},
-                       {"canaries", canaries},
+                       {"canaries", ResultsJson(shard.canaries)},
+                       {"sweeps", SweepsJson(shard.sweeps)},
                        {"shrunk", shrunk},
                        {"replays", ReplaysJson(shard.replays)}});
 }
@@ -165,10 +202,8 @@ Result<ShardRecord> ReadShardRecord(const std::string& folder) {
                     .wall_seconds = reader.Number("wall_seconds"),
                     .replays = ReadReplays(reader)};
   if (shard.index >= shard.setup.shard_count) reader.Complain("index", "must be below campaign.shards");
-  for (const JsonReader& canary : reader.Objects("canaries")) {
-    shard.canaries.push_back(canary.json().dump());
-    if (!ParseResultLine(shard.canaries.back()).ok()) reader.Complain("canaries", "must hold the results of runs");
-  }
+  shard.canaries = ReadResults(reader, "canaries");
+  if (root.contains("sweeps")) shard.sweeps = ReadSweeps(reader.Object("sweeps"));
   for (JsonReader& shrunk : reader.Objects("shrunk")) {
     MinimalRun run{.scenario = shrunk.Text("scenario"),
                    .seed = shrunk.Count("seed"),

@@ -7,6 +7,7 @@
 
 #include "faults/campaign/groups.h"
 #include "faults/campaign/history/run_record.h"
+#include "faults/campaign/sweep_tally.h"
 #include "faults/capsule/capsule.h"
 #include "runtime/base/status.h"
 
@@ -77,6 +78,7 @@ struct ShardRecord {
   std::vector<std::string> canaries;     ///< Lines like those of results.jsonl.
   std::vector<MinimalRun> minimal_runs;  ///< The file does not hold the paths of their capsules.
   std::vector<ExampleReplay> replays;
+  SweepTally sweeps;  ///< A file of 0.4.0 has none.
 };
 
 std::string FormatShardRecord(const ShardRecord& shard);

@@ -25,13 +25,10 @@ constexpr double kReplaySeconds = 300;
 /// One shrink as a child process; it may stop earlier by itself.
 Result<WorkerResult> RunShrink(const ShrinkStepOptions& options, const SeedResult& result, const std::string& capsule,
                                double minutes, const std::function<bool()>& stop) {
-  const std::vector<std::string> command = {options.program,   "shrink",
-                                            "--scenario",      result.scenario,
-                                            "--scenarios-dir", options.scenario_folder,
-                                            "--seed",          std::to_string(result.seed),
-                                            "--minutes",       fmt::format("{:.3f}", minutes),
-                                            "--jobs",          std::to_string(options.jobs),
-                                            "--out",           capsule};
+  std::vector<std::string> command = SourceOf(result, options.scenario_folder, options.out);
+  command.insert(command.begin(), {options.program, "shrink"});
+  command.insert(command.end(), {"--minutes", fmt::format("{:.3f}", minutes), "--jobs", std::to_string(options.jobs),
+                                 "--out", capsule});
   return RunChild(command, {.wall_seconds = minutes * 60 * 1.5 + 60}, stop);
 }
 

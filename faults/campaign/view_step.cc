@@ -13,16 +13,12 @@ namespace {
 /// Each file costs a slow run, and one fault in the product can have hundreds of signatures.
 constexpr size_t kFilesMax = 12;
 
-/// Runs orrery-sim with `words` on the file `input`, or on the result's seed if that is empty.
+/// Runs orrery-sim with `words` on the file `input`, or on the result's own run if that is empty.
 Status RunOnceMore(const SeedRunnerOptions& options, std::vector<std::string> words, const SeedResult& result,
                    const std::string& input, int exit_code, const std::function<bool()>& stop) {
   words.insert(words.begin(), options.program);
-  if (input.empty()) {
-    words.insert(words.end(), {"--scenario", result.scenario, "--scenarios-dir", options.scenario_folder, "--seed",
-                               std::to_string(result.seed)});
-  } else {
-    words.push_back(input);
-  }
+  const auto source = input.empty() ? SourceOf(result, options.scenario_folder, options.folder) : std::vector{input};
+  words.insert(words.end(), source.begin(), source.end());
   WorkerLimits limits = options.limits;
   limits.cpu_seconds *= 3;  // A traced run is slower than the one that kept to the limits.
   limits.wall_seconds *= 3;
@@ -62,8 +58,8 @@ void WriteWholeCapsules(const SeedRunnerOptions& options, const std::vector<Seed
   size_t tried = 0;
   for (const FailureGroup& group : groups) {
     const SeedResult& cheapest = results[group.seeds.front()];
-    const bool shrunk = !group.kinds.front().capsule.empty();
-    if (shrunk || !CanBeShrunk(cheapest) || stop() || ++tried > kFilesMax) continue;
+    const bool has_capsule = !group.kinds.front().capsule.empty() || !cheapest.crash_at.empty();
+    if (has_capsule || !CanBeShrunk(cheapest) || stop() || ++tried > kFilesMax) continue;
     const std::string path = PathStemOf(options, cheapest) + kWholeCapsuleEnding;
     const Status status = RunOnceMore(options, {"run", "--capsule", path}, cheapest, "", cheapest.exit_code, stop);
     if (status.ok()) continue;

@@ -82,7 +82,8 @@ std::vector<FoundExample> ExamplesIn(const CampaignSummary& summary, const Failu
                                     .build = summary.setup.build,
                                     .scenario = result.scenario,
                                     .seed = result.seed,
-                                    .command = CommandFor(summary.setup, result, "")},
+                                    .command = CommandFor(summary.setup, result, ""),
+                                    .crash_at = result.crash_at},
                         .capsule = std::move(capsule),
                         .story = (kind.story.empty() ? result.words : kind.story).substr(0, kStoryBytesMax)});
   }

@@ -9,6 +9,7 @@
 
 #include "faults/campaign/report/summary.h"
 #include "faults/capsule/capsule.h"
+#include "faults/inject/procedure_watch.h"
 #include "faults/scenario/scenario.h"
 
 namespace orrery::faults {
@@ -24,6 +25,7 @@ class FailureReplayer {
                 .seed = example.seed,
                 .purpose = SeedJob::Purpose::kReplay,
                 .double_run = failure.exit_code == static_cast<int>(sim::ExitCode::kNondeterminism),
+                .crash_at = example.crash_at,
                 .tag = replays_.size()};
     const std::string capsule = history.PathOf(CampaignHistory::CapsuleOf(failure.signature, example));
     if (example.has_capsule() && ReadCapsule(capsule).ok()) job.capsule = capsule;
@@ -58,6 +60,7 @@ class FailureReplayer {
     if (served == options_.command.empty()) {
       return served ? "it needs a program under serve" : "this campaign runs a program under serve";
     }
+    if (!example.crash_at.empty() && !ParseCrashStep(example.crash_at).ok()) return "its probe no longer exists";
     if (LoadScenario(example.scenario, options_.scenario_folder).ok()) return "";
     return example.has_capsule() ? "neither its capsule nor its scenario can be read" : "its scenario cannot be read";
   }

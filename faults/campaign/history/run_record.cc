@@ -44,7 +44,8 @@ RunFailure ReadRunFailure(JsonReader reader) {
                                 .build = example.Build("build"),
                                 .scenario = example.Text("scenario"),
                                 .seed = example.Count("seed"),
-                                .command = example.Text("command")});
+                                .command = example.Text("command"),
+                                .crash_at = example.json().contains("crash_at") ? example.Text("crash_at") : ""});
   }
   return failure;
 }
@@ -88,7 +89,7 @@ json ExampleJson(const FailureExample& example) {
   return {{"name", example.name},         {"form", FormNames().at(static_cast<size_t>(example.form))},
           {"run", example.run},           {"build", BuildJson(example.build)},
           {"scenario", example.scenario}, {"seed", example.seed},
-          {"command", example.command}};
+          {"command", example.command},   {"crash_at", example.crash_at}};
 }
 
 json ReplaysJson(const std::vector<ExampleReplay>& replays) {

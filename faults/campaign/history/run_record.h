@@ -28,7 +28,8 @@ struct FailureExample {
   BuildId build;
   std::string scenario;
   uint64_t seed = 0;
-  std::string command;  ///< The line that runs the seed.
+  std::string command;   ///< The line that runs the seed.
+  std::string crash_at;  ///< As in SeedResult.
 
   bool has_capsule() const { return form == ExampleForm::kShrunk || form == ExampleForm::kWhole; }
   bool operator==(const FailureExample&) const = default;

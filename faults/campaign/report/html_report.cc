@@ -115,10 +115,11 @@ std::string ToHtml(const CampaignSummary& summary) {
   html += HtmlSection("Failures", FailuresPart(summary));
   html += HtmlSection("What did not run", HtmlList(summary.run.gaps, "Everything ran."));
   if (!summary.notes.empty()) html += HtmlSection("Notes", HtmlList(summary.notes, ""));
-  const std::vector<std::string> facts = {ThroughputText(summary), CanariesText(summary),
-                                          "shares of the CPU time: " + summary.setup.mix};
-  html += HtmlSection("Scenarios", ScenarioTable(summary) + HtmlList(facts, ""));
   const bool served = !summary.setup.command.empty();
+  std::vector<std::string> facts = {ThroughputText(summary), CanariesText(summary),
+                                    "shares of the CPU time: " + summary.setup.mix};
+  if (!served) facts.push_back(SweepsText(summary));
+  html += HtmlSection("Scenarios", ScenarioTable(summary) + HtmlList(facts, ""));
   if (!served) html += HtmlSection("Features against faults", MatrixHtml(summary.matrix));
   html += HtmlSection("Never seen", (served ? "" : NeverPart(summary, "probe ", "Probes never hit")) +
                                         NeverPart(summary, "plan ", "Faults never started") +

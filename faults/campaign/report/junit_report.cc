@@ -43,7 +43,7 @@ void AddScenarioSuite(pugi::xml_node suites, const CampaignSummary& summary, con
   double seconds = 0;
   for (const SeedResult& result : summary.results) {
     if (result.scenario != scenario) continue;
-    pugi::xml_node test = AddCase(suite, fmt::format("seed {}", result.seed), result.cpu_seconds);
+    pugi::xml_node test = AddCase(suite, SeedText(result), result.cpu_seconds);
     seconds += result.cpu_seconds;
     if (result.ok()) continue;
     if (const KnownFailure* const excuse = ExcuseOf(summary, result.signature); excuse != nullptr) {

@@ -35,7 +35,7 @@ std::string ExtentSentence(const CampaignSummary& summary) {
     who = fmt::format("{} of {}", CountText(summary.shards.size(), "shard"), who);
   }
   const auto failed = std::count_if(summary.results.begin(), summary.results.end(),
-                                    [](const SeedResult& result) { return !result.ok(); });
+                                    [](const SeedResult& result) { return !result.ok() && result.crash_at.empty(); });
   return fmt::format("In {}, {} finished and {} failed. The first seed was {}. The build is {}.", who,
                      CountText(summary.run.SeedsOf(), "seed"), failed, first_seed, ToString(setup.build));
 }
@@ -56,6 +56,34 @@ std::string CanariesText(const CampaignSummary& summary) {
   const auto caught = std::count_if(summary.canaries.begin(), summary.canaries.end(),
                                     [](const CanaryRun& canary) { return canary.caught; });
   return fmt::format("canaries: {} of {} caught", caught, summary.canaries.size());
+}
+
+std::string SweepsText(const CampaignSummary& summary) {
+  std::map<std::string, std::vector<bool>> swept;
+  uint64_t runs = 0;
+  uint64_t failures = 0;
+  double seconds = 0;
+  for (const ShardRecord& shard : summary.shards) {
+    runs += shard.sweeps.runs;
+    failures += shard.sweeps.failures.size();
+    seconds += shard.sweeps.spent_seconds;
+    for (const auto& [probe, crashes] : shard.sweeps.procedures) {
+      std::vector<bool>& steps = swept[probe];
+      steps.resize(std::max(steps.size(), crashes.size()));
+      for (size_t i = 0; i < crashes.size(); ++i) steps[i] = steps[i] || crashes[i] > 0;
+    }
+  }
+  uint64_t begun = 0;
+  ptrdiff_t done = 0;
+  ptrdiff_t left = 0;
+  for (const auto& [probe, steps] : swept) {
+    begun += steps.empty() ? 0 : 1;
+    done += std::count(steps.begin(), steps.end(), true);
+    left += std::count(steps.begin(), steps.end(), false);
+  }
+  return fmt::format("crash sweeps: {} of {} begun, {} swept and {} left in them; {} in {:.0f} CPU s, {} failed", begun,
+                     CountText(swept.size(), "rare procedure"), CountText(static_cast<uint64_t>(done), "step"), left,
+                     CountText(runs, "run"), seconds, failures);
 }
 
 std::string StandingOf(const CampaignSummary& summary, const TrackedFailure& failure) {

@@ -23,6 +23,7 @@ void SumUp(CampaignSummary& summary) {
     }
     ScenarioTotals& totals = summary.scenarios[result.scenario];
     totals.failures += result.ok() ? 0 : 1;
+    if (!result.crash_at.empty()) continue;
     totals.run_twice += result.double_run == DoubleRun::kNone ? 0 : 1;
     totals.differences += result.double_run == DoubleRun::kDiffers ? 1 : 0;
     totals.spent_seconds += result.spent_seconds;
@@ -150,6 +151,10 @@ void AddCanary(CampaignSummary& summary, SeedResult result) {
   summary.canaries.push_back({std::move(result), caught});
 }
 
+void AddSweepFailures(CampaignSummary& summary, const SweepTally& sweeps) {
+  for (const std::string& line : sweeps.failures) summary.results.push_back(ParseResultLine(line).value());
+}
+
 void FinishSummary(CampaignSummary& summary, const std::set<std::string>& existing) {
   SumUp(summary);
   DescribeRun(summary);
@@ -184,6 +189,7 @@ std::string CommandFor(const CampaignSetup& setup, const SeedResult& result, con
   }
   std::string line = fmt::format("{}{} --scenario {} --seed {}{}{}", program, setup.command.empty() ? "run" : "serve",
                                  scenario, result.seed, setup.folder_option, setup.command.empty() ? "" : " --");
+  if (!result.crash_at.empty()) line += " --crash-at " + QuoteForShell(result.crash_at);
   for (const std::string& word : setup.command) line += " " + QuoteForShell(word);
   return line;
 }

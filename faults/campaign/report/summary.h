@@ -63,7 +63,7 @@ struct CampaignSummary {
   int today = 0;
   uint64_t seeds_of_this_part = 0;  ///< Without those of an earlier part that was resumed.
 
-  std::vector<SeedResult> results;  ///< Without their counts.
+  std::vector<SeedResult> results;  ///< Without their counts. The failed runs of sweeps are among them.
   SightingsByScenario sightings;
   std::map<std::string, JudgedShare> judged;  ///< By liveness invariant, over all seeds.
   std::map<std::string, WorkloadTotals> workloads;
@@ -90,6 +90,8 @@ struct CampaignSummary {
 /// Adds the counts of a result to the summary's sums, and keeps the result without them.
 void AddResult(CampaignSummary& summary, SeedResult result);
 void AddCanary(CampaignSummary& summary, SeedResult result);
+/// Adds them to the results, but to no sum of seeds. Requires: their lines can be parsed.
+void AddSweepFailures(CampaignSummary& summary, const SweepTally& sweeps);
 
 /// Sums, groups, compares and judges. The verdict is the gravest (lowest) exit code of the failures and failed replays
 /// that are not known; kHarness if there is none but the pipeline is blind or a known failure has expired; kUndecided
@@ -110,6 +112,8 @@ std::string ExtentSentence(const CampaignSummary& summary);
 std::string ThroughputText(const CampaignSummary& summary);
 /// "canaries: 2 of 3 caught".
 std::string CanariesText(const CampaignSummary& summary);
+/// "crash sweeps: 3 of 40 rare procedures begun, 31 steps swept and 9 left in them; ...", over all shards.
+std::string SweepsText(const CampaignSummary& summary);
 /// "new", "known", "regressed" or "excused until DATE".
 std::string StandingOf(const CampaignSummary& summary, const TrackedFailure& failure);
 /// The failures that no fresh seed showed, but that are worth a line: open, quiet, or gone with this run.

@@ -83,7 +83,7 @@ std::string ToText(const CampaignSummary& summary) {
   text += ScenarioTable(summary) + ThroughputText(summary) + "\n";
   if (const std::string shares = ToString(summary.judged); !shares.empty()) text += shares + "\n";
   if (!summary.canaries.empty()) text += CanariesText(summary) + "\n";
-  if (summary.setup.command.empty()) text += MatrixText(summary.matrix);
+  if (summary.setup.command.empty()) text += SweepsText(summary) + "\n" + MatrixText(summary.matrix);
   text += Names(summary, "probe ", "probes never hit");
   text += Names(summary, "plan ", "faults never started");
   text += Names(summary, "fault ", "faults that never happened");
