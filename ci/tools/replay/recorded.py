@@ -36,6 +36,7 @@ class Recorded:
     scenario: str = ""
     seed: str = ""
     run: str = ""  # The workflow's run that has its program for this system, or empty.
+    crash_at: str = ""  # The step at which a sweep crashed the seed, or empty.
 
 
 def from_capsule(path: pathlib.Path) -> Recorded:
@@ -56,7 +57,7 @@ def from_entry(entry: Entry, history: pathlib.Path) -> Recorded:
     is_ours = history == WORK / "branch" / system() and example["run"].isdecimal()
     return Recorded(example["build"]["commit"], example["build"]["patch"],
                     history / example["capsule"] if example["capsule"] else None, example["scenario"], str(example["seed"]),
-                    example["run"] if is_ours else "")
+                    example["run"] if is_ours else "", example.get("crash_at", ""))
 
 
 def usual_histories() -> Iterator[pathlib.Path]:
@@ -145,6 +146,7 @@ def main() -> None:
     else:
         scenarios = check_out(recorded.commit) / "workloads" / "scenarios"
         verb, run = "run", [f"--scenario={recorded.scenario}", f"--seed={recorded.seed}", f"--scenarios-dir={scenarios}"]
+        run += [f"--crash-at={recorded.crash_at}"] if recorded.crash_at else []
     command = [str(program), "explain", *run, "--break-at", "violation"] if arguments.debug else [str(program), verb, *run]
     say("$ " + shlex.join(command))
     os.chdir(folder)
