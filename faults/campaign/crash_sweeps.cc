@@ -12,6 +12,10 @@
 namespace orrery::faults {
 namespace {
 
+/// A seed has no steps if it hit the probe only before the faults began. A procedure keeps its turn after so many such
+/// seeds, but no more, because some probes are hit only by clients.
+constexpr uint64_t kSeedsWithoutStepsMax = 3;
+
 /// These families of probes count what the simulator or a client does. A mutant's marker must not lead to its bug.
 bool CanBeginProcedure(std::string_view probe) {
   constexpr std::string_view kOthers[] = {"client.", "error.", "faults.", "mutant.", "size.", "timeout.", "workload."};
@@ -94,7 +98,11 @@ CrashSweeps::Sweep* CrashSweeps::BeginSweep() {
 
 /// Queues the steps that were interrupted least often. Two probes of a seed may share steps, which need only one run.
 void CrashSweeps::ChooseSteps(Sweep& sweep) {
-  if (sweep.steps.empty()) return;
+  if (sweep.steps.empty()) {
+    Procedure& procedure = procedures_.at(sweep.probe);
+    if (++procedure.seeds_without_steps <= kSeedsWithoutStepsMax) --procedure.sweeps;
+    return;
+  }
   std::vector<uint64_t>& crashes = tally_.procedures[sweep.probe];
   crashes.resize(std::max(crashes.size(), sweep.steps.size()));
   const uint64_t least =

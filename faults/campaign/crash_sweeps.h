@@ -48,6 +48,7 @@ class CrashSweeps {
   struct Procedure {
     uint64_t seeds = 0;  ///< That have entered it.
     uint64_t sweeps = 0;
+    uint64_t seeds_without_steps = 0;
     std::optional<Seed> cheapest;  ///< Of those that can be swept and have ended since its last sweep began.
   };
   struct Sweep {

@@ -71,6 +71,22 @@ TEST_CASE("Sweeps: steps that two probes share are run once, and a seed has one 
   CHECK(lab.sweeps.Tally().procedures.at("b") == std::vector<uint64_t>{1, 1, 1});
 }
 
+TEST_CASE("Sweeps: a procedure keeps its turn after three seeds without steps, but not after four") {
+  SweepLab lab;
+  lab.AddSeeds(6, {"b"});
+  Lines runs;
+  for (int round = 0; round < 5; ++round) {
+    lab.AddSeeds(1, {"a"});
+    lab.AddSeeds(round == 0 ? 120 : 0);
+    const std::optional<SeedJob> job = lab.sweeps.Take();
+    REQUIRE(job.has_value());
+    runs.push_back(job->crash_at);
+    SeedRunner::Finished finished{.job = *job, .result = {.fingerprint = "end"}};
+    lab.sweeps.Done(finished);
+  }
+  CHECK(runs == Lines{"a:0", "a:0", "a:0", "a:0", "b:0"});
+}
+
 TEST_CASE("Sweeps: a run that differs from its seed before its crash is nondeterminism") {
   for (const std::string step : {"a:0", "a:2"}) {
     SweepLab lab;
