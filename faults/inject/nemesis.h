@@ -8,16 +8,11 @@
 #include "faults/inject/failing_calls.h"
 #include "faults/inject/fault_executor.h"
 #include "faults/inject/fault_resolver.h"
+#include "faults/inject/fault_tally.h"
 #include "faults/inject/short_timeouts.h"
 #include "faults/scenario/scenario.h"
 
 namespace orrery::faults {
-
-/// What became of the faults of a run.
-struct FaultTally {
-  std::map<std::string, uint64_t> begun;     ///< By name of the kind.
-  std::map<std::string, uint64_t> left_out;  ///< Nobody could be hit, or the budget forbade it.
-};
 
 /// Breaks a cluster according to a plan: when, whom and how is a function of (seed, kind of fault, how many of that
 /// kind there were), so that a change to one kind shifts no other. Resolves each fault, tells of it, has it executed.

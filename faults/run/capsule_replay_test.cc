@@ -312,8 +312,8 @@ TEST_CASE("Replay: a capsule keeps a deployment, with whole zones that fail and 
   const Recorded recorded = Record(*scenario, 1);
   CHECK_MESSAGE(recorded.report.outcome == "ok", recorded.report.words);
   CHECK(recorded.capsule.cluster.knobs.at("region.tick_nanoseconds") == 77'000'000);
-  CHECK(recorded.report.plans.at("zone_outage") > 0);
-  CHECK(recorded.report.plans.at("slow_disk") > 0);
+  CHECK(recorded.report.tally.begun.at("zone_outage") > 0);
+  CHECK(recorded.report.tally.begun.at("slow_disk") > 0);
   for (const FaultEntry& fault : recorded.capsule.faults) {
     if (fault.kind == FaultKind::kSlowLink) CHECK(fault.amount == 50);
     if (fault.kind == FaultKind::kSlowDisk) CHECK(fault.amount <= 20);

@@ -40,7 +40,7 @@ TEST_CASE("CostMeter: a store that lacks one region's messages for a whole run h
   uint64_t backlog = 0;
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     const SimulationReport report = RunRegisters(16, fault, seed);
-    CHECK(report.plans.at("drop_region") == 3);
+    CHECK(report.tally.begun.at("drop_region") == 3);
     CHECK(report.faults.at("lost_message") > 10);
     backlog = std::max(backlog, report.costs.at("unapplied_entries_max"));
   }

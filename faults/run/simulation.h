@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "faults/inject/fault_tally.h"
 #include "faults/invariants/judged_share.h"
 #include "faults/scenario/scenario.h"
 #include "sim/choices.h"
@@ -100,13 +101,13 @@ struct SimulationReport {
   uint64_t replaced = 0;
   uint64_t snapshots_since_healing = 0;  ///< Of the store that was sent most.
   std::vector<WorkloadReport> workloads;
-  std::map<std::string, uint64_t> faults;    ///< What really happened, by name.
-  std::map<std::string, uint64_t> plans;     ///< What the plan began, by name of the kind.
-  std::map<std::string, uint64_t> left_out;  ///< What the budget forbade.
+  std::map<std::string, uint64_t> faults;  ///< What really happened, by name.
+  FaultTally tally;
   std::map<std::string, uint64_t> probes;
   std::map<std::string, uint64_t> probes_during_faults;  ///< Those of them that were hit before the healing.
   std::map<std::string, JudgedShare> judged;             ///< The operations and replicas that liveness was demanded of.
   std::map<std::string, uint64_t> costs;                 ///< As CostMeter names them.
+  std::vector<std::string> procedure_steps;              ///< With --crash-at, as ProcedureWatch::steps().
   std::vector<StaleEntry> stale;  ///< Replays: faults of the capsule that did not happen, latencies that were not used.
 
   /// One JSON object on one line.

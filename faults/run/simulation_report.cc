@@ -37,11 +37,12 @@ std::string SimulationReport::ToJson() const {
                          {"snapshots_since_healing", snapshots_since_healing},
                          {"costs", costs},
                          {"faults", faults},
-                         {"plans", plans},
-                         {"left_out", left_out},
+                         {"plans", tally.begun},
+                         {"left_out", tally.left_out},
                          {"probes", probes},
                          {"probes_during_faults", probes_during_faults}};
   for (const auto& [name, share] : judged) json["judged"][name] = {{"judged", share.judged}, {"total", share.total}};
+  if (!procedure_steps.empty()) json["procedure_steps"] = procedure_steps;
   for (const WorkloadReport& workload : workloads) {
     json["workloads"].push_back({{"name", workload.name},
                                  {"law", workload.law.law},
@@ -56,15 +57,15 @@ std::string SimulationReport::ToJson() const {
 
 std::string SimulationReport::ToText() const {
   uint64_t fault_count = 0;
-  for (const auto& [name, count] : plans) fault_count += count;
+  for (const auto& [name, count] : tally.begun) fault_count += count;
   std::string text = fmt::format("{} seed {}: {}\n", scenario, seed, outcome);
   text += fmt::format("  {}, {:.1f} virtual s in {:.2f} CPU s, {}, fingerprint {}\n", CountText(stores, "store"),
                       virtual_seconds, cpu_seconds, CountText(events, "event"), fingerprint.ToString());
   text += fmt::format("  operations: {} acknowledged, {} failed, {} with an unknown outcome, {} refused\n",
                       acknowledged, failed, unknown, refused);
   text += fmt::format("  {}{}, {}, {} replaced, {}\n", CountText(fault_count, "fault"),
-                      plans.size() > 1 ? " of " + CountText(plans.size(), "kind") : "", CountText(restarts, "restart"),
-                      CountText(replaced, "store"), CountText(elections, "election"));
+                      tally.begun.size() > 1 ? " of " + CountText(tally.begun.size(), "kind") : "",
+                      CountText(restarts, "restart"), CountText(replaced, "store"), CountText(elections, "election"));
   if (const std::string shares = ToString(judged); !shares.empty()) text += "  " + shares + "\n";
   if (safety_only) text += "  this seed skips the checks of placement, garbage collection and sleep after the faults\n";
   if (!words.empty()) text += words + "\n";

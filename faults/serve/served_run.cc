@@ -90,7 +90,7 @@ SimulationReport RunServed(const ServePlan& plan, Program& program, SimulationOp
 
 std::string ServedReportText(const SimulationReport& report) {
   uint64_t faults = 0;
-  for (const auto& [kind, count] : report.plans) faults += count;
+  for (const auto& [kind, count] : report.tally.begun) faults += count;
   std::string text = fmt::format(
       "{} seed {}: cluster {}\n"
       "  {:.1f} virtual s, {}, {}, {}, {}, fingerprint {}\n",
