@@ -1,5 +1,7 @@
 #include "runtime/base/status.h"
 
+#include "runtime/base/work_observer.h"
+
 namespace orrery {
 
 std::string_view StatusCodeName(StatusCode code) {
@@ -48,6 +50,7 @@ Status::Status(StatusCode code, std::string message) : Status(code, StatusReason
 Status::Status(StatusCode code, StatusReason reason, std::string message)
     : state_(std::make_shared<const State>(State{code, reason, std::move(message)})) {
   ORRERY_ASSERT(code != StatusCode::kOk);
+  ORRERY_OBSERVE(OnError(*this));
 }
 
 Status Status::Wrap(std::string_view context) const {

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include <algorithm>
+#include "runtime/base/work_observer.h"
 #include "runtime/fiber/completion.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/fiber_debug.h"
@@ -98,6 +99,7 @@ Fiber* Scheduler::NewFiber(Domain& domain, uint64_t parent_hash, FiberName name,
   domain.fibers_.PushBack(fiber);
   ++fiber_count_;
   ++domain.fiber_count_;
+  ORRERY_OBSERVE(OnSpawn(*fiber));
   return fiber;
 }
 
@@ -136,6 +138,7 @@ void Scheduler::MakeReady(Fiber* fiber) {
 void Scheduler::Wake(Fiber* fiber, Fiber::Wake reason) {
   if (fiber->state_ != Fiber::State::kWaiting) return;  // Late: somebody else woke it.
   fiber->wake_ = reason;
+  if (reason == Fiber::Wake::kNotified) ORRERY_OBSERVE(OnNotify(*fiber));
   DisarmTimer(&fiber->timer_node_);
   MakeReady(fiber);
 }
@@ -205,7 +208,9 @@ void RunReadyUntil(Scheduler& scheduler, FunctionRef<bool()> is_over) {
 
 void Scheduler::Resume(Fiber* fiber) {
   fiber->state_ = Fiber::State::kRunning;
+  ORRERY_OBSERVE(OnRun(fiber));
   FiberSwitch::Into(fiber);
+  ORRERY_OBSERVE(OnRun(nullptr));
   if (fiber->state_ == Fiber::State::kFinished) Finish(fiber);
 }
 
@@ -223,6 +228,7 @@ Fiber::Wake Scheduler::Suspend(Fiber* fiber, Deadline deadline, const char* wher
   fiber->state_ = Fiber::State::kWaiting;
   if (!deadline.never()) fiber->scheduler_.ArmTimer(&fiber->timer_node_, deadline.at());
   FiberSwitch::Out(fiber);
+  ORRERY_OBSERVE(OnWaited(*fiber));
   return fiber->wake_;
 }
 

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "runtime/base/error_site.h"
+#include "runtime/base/work_observer.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/rpc/rpc_transport.h"
 
@@ -111,6 +112,7 @@ void RpcClient::Start(Endpoint to, RpcMethod method, ByteView request, Deadline 
     deadlines_.emplace(deadline.at(), sequence);
     ArmTimer();
   }
+  ORRERY_OBSERVE(OnCall(WorkObserver::CallStep::kSent, nonce_, sequence));
   environment.network.Send(to, Channel::kRpc, EncodeRpcRequest(frame));
 }
 

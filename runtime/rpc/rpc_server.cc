@@ -7,6 +7,7 @@
 #include "runtime/base/random.h"
 #include "runtime/base/status_wire.h"
 #include "runtime/base/tunable_size.h"
+#include "runtime/base/work_observer.h"
 #include "runtime/fiber/change_scope.h"
 #include "runtime/fiber/mutex.h"
 #include "runtime/fiber/scheduler.h"
@@ -76,6 +77,7 @@ struct Responder::Link {
       too_large = "the answer of " + std::to_string(frame.payload.size()) + " bytes fits into no frame";
       frame = {id, static_cast<uint8_t>(StatusCode::kUnknownOutcome), too_large, {}};
     }
+    ORRERY_OBSERVE(OnCall(WorkObserver::CallStep::kAnswered, id.nonce, id.sequence));
     environment.network.Send(to, Channel::kRpc, EncodeRpcResponse(frame));
   }
 };
@@ -252,6 +254,7 @@ Status RpcServer::Admit(const Service* service, Endpoint from, bool& reserved) c
 
 void RpcServer::OnRequest(Endpoint from, const RpcRequestFrame& frame, Bytes message) {
   ++link_->counts.requests;
+  ORRERY_OBSERVE(OnCall(WorkObserver::CallStep::kArrived, frame.id.nonce, frame.id.sequence));
   const auto found = services_.find(frame.method);
   const Service* service = found == services_.end() ? nullptr : &found->second;
   bool reserved = false;
