@@ -2,7 +2,7 @@
 orrery_library(orrery_answers SOURCES answers.cc LIBRARIES orrery_capsule)
 orrery_library(orrery_shrink
   SOURCES candidate_judge.cc capsule_edit.cc capsule_shrinker.cc delta_debug.cc patience.cc
-    plainer.cc process_runner.cc random_cuts.cc seed_search.cc shrink_job.cc shrink_summary.cc
+    plainer.cc process_runner.cc random_cuts.cc seed_search.cc settings.cc shrink_job.cc shrink_summary.cc
     story.cc story_focus.cc story_names.cc tried_log.cc
   LIBRARIES orrery_capsule orrery_key_text orrery_process orrery_timeline nlohmann_json::nlohmann_json)
 orrery_test(orrery_shrink_test

@@ -8,6 +8,7 @@
 #include "faults/shrink/capsule_edit.h"
 #include "faults/shrink/plainer.h"
 #include "faults/shrink/seed_search.h"
+#include "faults/shrink/settings.h"
 
 namespace orrery::faults {
 namespace {
@@ -20,6 +21,8 @@ constexpr size_t kVolumeMin = 8;
 constexpr uint32_t kLargerValues[] = {64, 8};
 /// What ValueBytesOf() may come to that way: every later run pays for it.
 constexpr uint64_t kValueBytesOfAll = uint64_t{1} << 20;
+
+constexpr size_t kFewFaults = 2;
 
 /// Into how many parts units are cut at most as long as cuts are to be big.
 constexpr size_t kCoarseParts = 32;
@@ -135,7 +138,13 @@ void CapsuleShrinker::Descend(Order order) {
 /// With a placement driver, regions and transactions, nearly every removal changes the timing of all that follows.
 void CapsuleShrinker::SearchSeeds() {
   SeedSearch search(judge_, accused_, Random(searches_++));
+  bool has_tried_settings = false;
   while (!over()) {
+    // A failure that needs hardly any fault needs a site or a setting. The search may take all the time there is.
+    if (best_.faults.size() <= kFewFaults && !std::exchange(has_tried_settings, true)) {
+      Sites();
+      Settings();
+    }
     pass_ = "seeds";
     std::optional<SeedSearch::Found> found = search.Next(best_);
     if (!found) break;
@@ -183,7 +192,7 @@ bool CapsuleShrinker::Fine() {
   changed |= Volume();
   changed |= Limits();
   changed |= Operations();
-  changed |= PlainKnobs();
+  changed |= Settings();
   changed |= PlainValues();
   changed |= Gaps();
   changed |= Spans();
@@ -258,7 +267,9 @@ bool CapsuleShrinker::Calm() {
 
 bool CapsuleShrinker::Sites() {
   pass_ = "buggify sites";
-  return Reduce(PinnedSites(best_).size(), WithPinnedSites);
+  // Sites that the seed has drawn can be removed one by one only once they are listed.
+  return Reduce(PinnedSites(WithSitesPinned(best_)).size(),
+                [](const Capsule& base, const Kept& kept) { return WithPinnedSites(WithSitesPinned(base), kept); });
 }
 
 bool CapsuleShrinker::FaultKinds() {
@@ -450,21 +461,9 @@ bool CapsuleShrinker::Operations() {
                 [&](const Capsule& base, const Kept& kept) { return WithOperations(base, PlacesOf(places, kept)); });
 }
 
-bool CapsuleShrinker::PlainKnobs() {
-  pass_ = "knobs";
-  bool plainer = false;
-  for (uint32_t CapsuleCluster::*const variation : {&CapsuleCluster::options_seed, &CapsuleCluster::slice_units}) {
-    Capsule without = best_;
-    if (std::exchange(without.cluster.*variation, 0) != 0) plainer |= TakeFirstOf({without});
-  }
-  if (Capsule plain = best_; std::exchange(plain.cluster.encrypted, false)) plainer |= TakeFirstOf({plain});
-  const std::vector<std::string> names = ChangedKnobs(best_);
-  plainer |= Reduce(names.size(), [&](const Capsule& base, const Kept& kept) {
-    std::vector<std::string> changed;
-    for (const size_t name : kept) changed.push_back(names[name]);
-    return WithKnobs(base, changed);
-  });
-  return plainer;
+bool CapsuleShrinker::Settings() {
+  pass_ = "settings";
+  return Reduce(UnusualSettings(best_).size(), WithSettings);
 }
 
 /// What Volume() and Limits() have made longer, where it is not needed any more.

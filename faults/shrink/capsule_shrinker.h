@@ -14,9 +14,9 @@
 namespace orrery::faults {
 
 /// Makes a capsule that fails smaller, pass by pass, until a whole round of passes changes nothing: shorter, calmer,
-/// fewer faults, nodes, clients, operations and unusual knobs, no idle times. Where it ends depends on what went first:
-/// if what is left is large it begins anew in another order, and the smallest counts. docs/internals/shrinker.md tells
-/// the passes.
+/// fewer faults, nodes, clients, operations and unusual settings, no idle times. Where it ends depends on what went
+/// first: if what is left is large it begins anew in another order, and the smallest counts. docs/internals/shrinker.md
+/// tells the passes.
 class CapsuleShrinker {
  public:
   /// Called with each new best: something that fails and is smaller or plainer, or has lower limits for a while, or
@@ -63,7 +63,7 @@ class CapsuleShrinker {
   bool AllLimits();
   bool EachLimit();
   bool Operations();
-  bool PlainKnobs();
+  bool Settings();
   bool PlainValues();
   bool Gaps();
   bool Normalise();

@@ -8,6 +8,7 @@
 
 #include "faults/shrink/capsule_edit.h"
 #include "faults/shrink/fake_runner.h"
+#include "faults/shrink/settings.h"
 
 namespace orrery::faults {
 namespace {
@@ -80,6 +81,34 @@ TEST_CASE("CapsuleShrinker: exactly what the failure needs stays") {
   CHECK(small.faults[0].lasts <= milliseconds(100));
   CHECK(small.workloads[0].options.value_bytes == BusyCapsule(80, 300).workloads[0].options.value_bytes);
   CHECK(judged < 600);
+}
+
+TEST_CASE("CapsuleShrinker: a failure without faults keeps the one drawn site and the settings that it needs") {
+  for (const bool placement : {false, true}) {
+    Capsule start = BusyCapsule(10, 12);
+    start.cluster.placement = placement;
+    start.cluster.options_seed = 7;
+    start.cluster.slice_units = 50;
+    start.cluster.encrypted = start.cluster.finalized = start.cluster.clients_together = true;
+    start.cluster.knobs = {{"store.requests_max", 1}, {"region.pending_reads_max", 1}};
+    const std::vector<std::string> drawn = PinnedSites(WithSitesPinned(start));
+    REQUIRE(drawn.size() > 10);
+    CHECK(SettingsLines(WithSitesPinned(start)).size() == 4);
+    CHECK(SettingsLines(WithSitesPinned(start)).back().ends_with(" more"));
+    const auto fails = [&](const Capsule& capsule) {
+      return sim::Choices(capsule.choices).BuggifyActive(drawn[3]) && capsule.cluster.encrypted &&
+             capsule.cluster.knobs.contains("store.requests_max");
+    };
+    FakeRunner runner(fails, 1, 1);
+    TriedLog log;
+    CandidateJudge judge(runner, log);
+    CapsuleShrinker shrinker(judge, start, [](const Capsule& best) { return best.Validate(); });
+    CHECK(shrinker.Run().ok());
+    CHECK(shrinker.best().faults.empty());
+    CHECK(SettingsLines(shrinker.best()) ==
+          std::vector<std::string>{"unusual settings: encrypted=true store.requests_max=1",
+                                   "buggify sites: " + drawn[3]});
+  }
 }
 
 /// BusyCapsule with four workloads: register, set, counter and batch.
