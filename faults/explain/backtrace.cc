@@ -1,8 +1,10 @@
 #include "faults/explain/backtrace.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <sstream>
 #include <vector>
 
@@ -12,6 +14,7 @@ namespace orrery::faults {
 namespace {
 
 constexpr size_t kFramesMax = 12;
+constexpr size_t kPlacesMax = 4;
 
 /// addr2line prints each address, then a function and a place for it and for each function that it was inlined into.
 std::vector<std::string> OutermostFrames(const std::string& output) {
@@ -30,7 +33,57 @@ std::vector<std::string> OutermostFrames(const std::string& output) {
   return frames;
 }
 
+/// The addresses of a line "at 0x12 0x34"; none for other lines.
+std::vector<std::string> AddressesIn(const std::string& line) {
+  std::vector<std::string> addresses;
+  std::istringstream words(line);
+  std::string word;
+  if (!(words >> word) || word != "at") return addresses;
+  while (words >> word && word.starts_with("0x")) addresses.push_back(word);
+  return addresses;
+}
+
+/// Shortens "at orrery::F (/src/a/b.cc:7)" to "F (b.cc:7)". Empty for the code that every wait passes through.
+std::string PlaceOf(std::string frame) {
+  for (const char* common :
+       {"(/usr/", "(?", "runtime/fiber/", "runtime/rpc/", "runtime/base/", "client/caller.", "/work_tracer."}) {
+    if (frame.find(common) != std::string::npos) return "";
+  }
+  const size_t path = frame.rfind('(') + 1;
+  if (const size_t slash = frame.rfind('/'); slash != std::string::npos && slash >= path)
+    frame.erase(path, slash + 1 - path);
+  return frame.erase(0, frame.starts_with("at orrery::") ? 11 : 3);
+}
+
 }  // namespace
+
+std::string WithNamedPlaces(const std::string& text, const std::string& program) {
+  std::vector<std::string> lines;
+  std::map<std::string, std::string> places;
+  std::istringstream stream(text);
+  for (std::string line; std::getline(stream, line); lines.push_back(line)) {
+    for (const std::string& address : AddressesIn(line)) places[address];
+  }
+  if (places.empty()) return text;
+  std::vector<std::string> command = {"/usr/bin/env", "addr2line", "-aifC", "-e", program};
+  for (const auto& [address, place] : places) command.push_back(address);
+  const Result<WorkerResult> named = RunToEnd(command, {});
+  const std::vector<std::string> frames = OutermostFrames(named.ok() ? named->output : "");
+  if (frames.size() == places.size()) {
+    for (size_t i = 0; auto& [address, place] : places) place = PlaceOf(frames[i++]);
+  }
+  std::string result;
+  for (const std::string& line : lines) {
+    const std::vector<std::string> addresses = AddressesIn(line);
+    if (addresses.empty()) result += line + "\n";
+    std::vector<std::string> own;
+    for (const std::string& address : addresses) {
+      if (!places[address].empty() && own.size() < kPlacesMax) own.push_back(places[address]);
+    }
+    if (!own.empty()) result += fmt::format("{}at {}\n", line.substr(0, line.find("at ")), fmt::join(own, " < "));
+  }
+  return result;
+}
 
 std::string WithNamedFrames(const std::string& report, const std::string& program) {
   const std::string prefix = program + "(+";

@@ -66,6 +66,9 @@ Status RunExplain(ExplainArguments& arguments) {
   for (const std::string& key : arguments.keys) arguments.options.asked.keys.insert(EscapedKey(key));
   arguments.options.command = ExplainCommand(arguments.source);
   ORRERY_ASSIGN_OR_RETURN(Timeline timeline, LoadTimeline(arguments.source));
+  if (timeline.is_stall && arguments.options.asked.empty()) {
+    ORRERY_ASSIGN_OR_RETURN(timeline.waits, LoadWaits(arguments.source, timeline));
+  }
   ORRERY_ASSIGN_OR_RETURN(const std::string text, Explain(std::move(timeline), arguments.options));
   fmt::print("{}", text);
   return Status::Ok();
@@ -88,7 +91,7 @@ void AddExplain(CLI::App& app, const std::string& scenario_folder, std::function
   command->add_option("--region", options.asked.regions, "Show the history of this region")
       ->check(WholeNumber(0))
       ->allow_extra_args(false);
-  command->add_option("--lines", options.lines, "Size of the history: 40 around a violation, else 0, which means all")
+  command->add_option("--lines", options.lines, "Size of the history; 0 means all. 40 for a violation, 12 for a stall")
       ->check(WholeNumber(0));
   command->add_option("--until", options.until_event, "End the history at this event")->check(WholeNumber(1));
   command->add_flag("--full", options.full, "Do not shorten lines");

@@ -13,6 +13,7 @@ namespace orrery::faults {
 namespace {
 
 constexpr size_t kUsualLines = 40;
+constexpr size_t kStallLines = 12;
 constexpr size_t kListElementsMax = 3;
 constexpr size_t kLineBytesMax = 600;
 constexpr size_t kWitnessLinesShownMax = 24;
@@ -65,7 +66,9 @@ class Explainer {
 
   std::string Text() {
     text_ = fmt::format("{}: {}\n", timeline_.title, timeline_.outcome);
+    for (const std::string& line : timeline_.settings) text_ += line + "\n";
     if (timeline_.violation) AddViolation();
+    text_ += timeline_.waits;
     if (timeline_.violation && options_.asked.empty()) AddSyncedLosses();
     AddAnomalies();
     if (timeline_.violation || !options_.asked.empty()) {
@@ -193,8 +196,9 @@ class Explainer {
 
   void AddExcerpt() {
     const size_t pivot = Pivot();
-    std::vector<size_t> chosen = ChooseExcerpt(timeline_.events, subject_, pivot,
-                                               options_.lines.value_or(options_.asked.empty() ? kUsualLines : 0));
+    const size_t usual = timeline_.waits.empty() ? kUsualLines : kStallLines;
+    std::vector<size_t> chosen =
+        ChooseExcerpt(timeline_.events, subject_, pivot, options_.lines.value_or(options_.asked.empty() ? usual : 0));
     const auto place = std::lower_bound(chosen.begin(), chosen.end(), pivot);
     if (options_.asked.empty() && (place == chosen.end() || *place != pivot)) chosen.insert(place, pivot);
     if (options_.until_event) std::erase_if(chosen, [pivot](size_t i) { return i > pivot; });

@@ -11,7 +11,7 @@ namespace orrery::faults {
 /// The options of `orrery-sim explain`.
 struct ExplainOptions {
   Subject asked;  ///< Empty: the subject of the violation.
-  /// As `count` of ChooseExcerpt. By default 40 around a violation, and all of what is asked for.
+  /// As `count` of ChooseExcerpt. By default 40 around a violation, 12 for a stall, and all of what is asked for.
   std::optional<size_t> lines;
   std::optional<uint64_t> until_event;  ///< Ends the excerpt there.
   bool full = false;                    ///< No line is shortened.

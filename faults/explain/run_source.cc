@@ -13,12 +13,14 @@
 #include "faults/capsule/files.h"
 #include "faults/capsule/scratch_folder.h"
 #include "faults/explain/backtrace.h"
+#include "faults/explain/stall.h"
 #include "faults/explain/witness.h"
 #include "faults/module/module.h"
 #include "faults/process/interrupt.h"
 #include "faults/scenario/scenario.h"
 #include "faults/shrink/answers.h"
 #include "faults/shrink/process_runner.h"
+#include "faults/shrink/settings.h"
 #include "runtime/base/quote.h"
 
 namespace orrery::faults {
@@ -148,6 +150,9 @@ Result<Timeline> LoadTimeline(const RunSource& source) {
                                          RunArguments(source))};
   ORRERY_ASSIGN_OR_RETURN(const std::string trace, ReadWholeFile(trace_path));
   timeline.events = ParseTrace(trace);
+  timeline.is_stall = report.value("exit_code", 0) == static_cast<int>(sim::ExitCode::kLiveness);
+  if (const Result<Capsule> capsule = ReadCapsule(source.file); capsule.ok())
+    timeline.settings = SettingsLines(*capsule);
   AddAnswers(timeline, ReadHistories(folder.path()));
   if (timeline.outcome != "ok") {
     MarkWitness(timeline, IsOfWorkload(report) && !IsViolationDated(timeline)
@@ -156,6 +161,16 @@ Result<Timeline> LoadTimeline(const RunSource& source) {
   }
   DropDetails(timeline);
   return timeline;
+}
+
+Result<std::string> LoadWaits(const RunSource& source, const Timeline& timeline) {
+  const InterruptWatch interrupts;  // So that the folder is removed.
+  const ScratchFolder folder;
+  ORRERY_RETURN_IF_ERROR(folder.status());
+  const std::string trace_path = folder.path() + "/trace.txt";
+  ORRERY_RETURN_IF_ERROR(RunChild(source, {"--trace", trace_path, "--debug", "--fibers"}).status());
+  ORRERY_ASSIGN_OR_RETURN(const std::string trace, ReadWholeFile(trace_path));
+  return WithNamedPlaces(FollowStall(timeline, ParseWork(trace)), RunCommand(source).front());
 }
 
 }  // namespace orrery::faults

@@ -17,44 +17,10 @@ bool IsOneOf(std::string_view word, std::initializer_list<std::string_view> word
   return std::find(words.begin(), words.end(), word) != words.end();
 }
 
-std::string_view TakeWord(std::string_view& text) {
-  text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
-  const std::string_view word = text.substr(0, text.find(' '));
-  text.remove_prefix(word.size());
-  text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
-  return word;
-}
-
-bool TakePrefix(std::string_view& text, std::string_view prefix) {
-  if (!text.starts_with(prefix)) return false;
-  text.remove_prefix(prefix.size());
-  return true;
-}
-
 template <class Item>
 void SortUnique(std::vector<Item>& items) {
   std::sort(items.begin(), items.end());
   items.erase(std::unique(items.begin(), items.end()), items.end());
-}
-
-std::string AsciiOnly(std::string_view text) {
-  std::string ascii;
-  for (const char c : text) {
-    if (c >= ' ' && c < 0x7f) {
-      ascii += c;
-    } else {
-      ascii += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
-    }
-  }
-  return ascii;
-}
-
-std::string LaneOf(std::string_view actor) {
-  const std::string_view machine = actor.substr(0, std::min(actor.find("/boot"), actor.find("/disk")));
-  // "node1>node2" is a link, "node1-bank0/client1" a connection; a workload's name may hold a dash too.
-  const bool is_link = machine.find('>') != std::string_view::npos ||
-                       (machine.starts_with("node") && machine.find('-') != std::string_view::npos);
-  return is_link ? "network" : std::string(machine);
 }
 
 /// The quoted texts after `key `, `key=` and `primary_key=`, and those in `keys=[...]`.
@@ -93,23 +59,19 @@ void FindSubjects(TimelineEvent& event) {
 
 class TraceParser {
  public:
-  void Add(std::string_view line) {
+  void Add(const TraceLine& parsed) {
     TimelineEvent event;
-    const std::string_view seconds = TakeWord(line);
-    const size_t point = seconds.find('.');
-    if (point == std::string_view::npos) return;
-    const std::optional<uint32_t> whole = ParseDigits<uint32_t>(seconds.substr(0, point));
-    const std::optional<uint32_t> nanos = ParseDigits<uint32_t>(seconds.substr(point + 1));
-    if (!whole || !nanos) return;
-    number_ = ParseDigits<uint64_t>(TakeWord(line)).value_or(number_);
-    const std::string_view actor = TakeWord(line);
-    std::string_view kind = TakeWord(line);
-    if (IsOneOf(kind, {"", "delivery", "job", "job_done", "timer", "disconnect", "background", "stream", "machine"}))
+    number_ = parsed.event == 0 ? number_ : parsed.event;
+    const std::string_view actor = parsed.actor;
+    std::string_view kind = parsed.kind;
+    std::string_view line = parsed.text;
+    if (IsOneOf(kind,
+                {"", "delivery", "job", "job_done", "timer", "disconnect", "background", "stream", "machine", "work"}))
       return;
     if (kind == "disk" && (line.ends_with(" IO_ERROR") || line.ends_with(" NO_SPACE"))) kind = "disk_error";
     if (kind == "log" && TakePrefix(line, "debug ")) kind = KindOfDebugLine(actor, line);
     if (kind.empty() || (kind == "log" && line.find(" leads in term ") != std::string_view::npos)) return;
-    event.time_nanos = int64_t{*whole} * 1'000'000'000 + *nanos;
+    event.time_nanos = parsed.time_nanos;
     event.event = number_;
     event.actor = AsciiOnly(actor);
     event.lane = LaneOf(event.actor);
@@ -211,13 +173,61 @@ bool Subject::HasRegionOf(const TimelineEvent& event) const {
   return HoldsAny(regions, event.regions);
 }
 
+std::string_view TakeWord(std::string_view& text) {
+  text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
+  const std::string_view word = text.substr(0, text.find(' '));
+  text.remove_prefix(word.size());
+  text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
+  return word;
+}
+
+bool TakePrefix(std::string_view& text, std::string_view prefix) {
+  if (!text.starts_with(prefix)) return false;
+  text.remove_prefix(prefix.size());
+  return true;
+}
+
+std::string AsciiOnly(std::string_view text) {
+  std::string ascii;
+  for (const char c : text) {
+    if (c >= ' ' && c < 0x7f) {
+      ascii += c;
+    } else {
+      ascii += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
+    }
+  }
+  return ascii;
+}
+
+std::string LaneOf(std::string_view actor) {
+  const std::string_view machine = actor.substr(0, std::min(actor.find("/boot"), actor.find("/disk")));
+  // "node1>node2" is a link, "node1-bank0/client1" a connection; a workload's name may hold a dash too.
+  const bool is_link = machine.find('>') != std::string_view::npos ||
+                       (machine.starts_with("node") && machine.find('-') != std::string_view::npos);
+  return is_link ? "network" : std::string(machine);
+}
+
+void ForEachTraceLine(std::string_view trace, const std::function<void(const TraceLine&)>& visit) {
+  while (!trace.empty()) {
+    std::string_view line = trace.substr(0, trace.find('\n'));
+    trace.remove_prefix(std::min(line.size() + 1, trace.size()));
+    const std::string_view seconds = TakeWord(line);
+    const size_t point = seconds.find('.');
+    if (point == std::string_view::npos) continue;
+    const std::optional<uint32_t> whole = ParseDigits<uint32_t>(seconds.substr(0, point));
+    const std::optional<uint32_t> nanos = ParseDigits<uint32_t>(seconds.substr(point + 1));
+    if (!whole || !nanos) continue;
+    visit({.time_nanos = int64_t{*whole} * 1'000'000'000 + *nanos,
+           .event = ParseDigits<uint64_t>(TakeWord(line)).value_or(0),
+           .actor = TakeWord(line),
+           .kind = TakeWord(line),
+           .text = line});
+  }
+}
+
 std::vector<TimelineEvent> ParseTrace(std::string_view trace) {
   TraceParser parser;
-  while (!trace.empty()) {
-    const size_t end = std::min(trace.find('\n'), trace.size());
-    parser.Add(trace.substr(0, end));
-    trace.remove_prefix(std::min(end + 1, trace.size()));
-  }
+  ForEachTraceLine(trace, [&](const TraceLine& line) { parser.Add(line); });
   return parser.Finish();
 }
 

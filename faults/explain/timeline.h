@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -53,7 +54,31 @@ struct Timeline {
   /// Index of the first "anomaly" up to then that concerns the witness, else of the first at all.
   std::optional<size_t> anomaly;
   Subject subject;  ///< Of the anomaly if there is one, else of the witness.
+  /// True if the failure is a lack of progress, and no broken rule of safety.
+  bool is_stall = false;
+  std::string waits;                  ///< What FollowStall() says about a stall.
+  std::vector<std::string> settings;  ///< SettingsLines() of the capsule, if the run is one.
 };
+
+/// The five columns of a line of a trace. `event` is 0 if the line is no event.
+struct TraceLine {
+  int64_t time_nanos = 0;
+  uint64_t event = 0;
+  std::string_view actor;
+  std::string_view kind;
+  std::string_view text;
+};
+
+/// Visits the lines in order, and skips malformed ones.
+void ForEachTraceLine(std::string_view trace, const std::function<void(const TraceLine&)>& visit);
+/// Removes the first word, with the blanks around it, from `text` and returns it.
+std::string_view TakeWord(std::string_view& text);
+/// Removes `prefix` from `text`, and returns whether it was there.
+bool TakePrefix(std::string_view& text, std::string_view prefix);
+/// Escapes every byte that is not printable ASCII.
+std::string AsciiOnly(std::string_view text);
+/// The TimelineEvent::lane of an actor.
+std::string LaneOf(std::string_view actor);
 
 /// The events of a trace's text. Malformed lines are skipped. With the trace's debug lines, operations get the keys
 /// and transactions of their requests.

@@ -5,6 +5,7 @@
 #include <sstream>
 
 #include "faults/shrink/answers.h"
+#include "runtime/base/status.h"
 
 namespace orrery::faults {
 namespace {
@@ -46,15 +47,28 @@ struct Named {
   std::vector<uint64_t> txns;
 };
 
+bool IsErrorCode(std::string_view word) {
+  if (!word.ends_with(':')) return false;
+  word.remove_suffix(1);
+  for (int code = 1; code <= static_cast<int>(StatusCode::kUnknownOutcome); ++code) {
+    if (word == StatusCodeName(static_cast<StatusCode>(code))) return true;
+  }
+  return false;
+}
+
 /// The keys and start timestamps among the words of one line.
 Named NamedInLine(const std::string& line, const Subject& known) {
   Named named;
   std::istringstream words(line);
+  bool in_error = false;
   for (std::string word, before; words >> word; before = word) {
+    // The message after a code such as "TIMEOUT:" is prose, in which only quoted words are keys.
+    const bool may_be_key = !in_error || word.starts_with('"');
+    in_error |= IsErrorCode(word);
     constexpr std::string_view kPunctuation = ".,;:()[]\"'";
     word.erase(0, word.find_first_not_of(kPunctuation));
     word.erase(word.find_last_not_of(kPunctuation) + 1);
-    if (!word.empty() && known.keys.contains(word)) named.keys.push_back(word);
+    if (may_be_key && !word.empty() && known.keys.contains(word)) named.keys.push_back(word);
     const uint64_t number = std::strtoull(word.c_str(), nullptr, 10);
     if (known.txns.contains(number) && before != "commit_ts") named.txns.push_back(number);
   }
@@ -148,6 +162,7 @@ Subject SubjectOfWitness(const Timeline& timeline, const Named& named) {
     return event.kind == "client" && event.lane == client;
   };
   if (std::ranges::any_of(timeline.events, is_its_operation)) return {.lanes = {client}};
+  if (timeline.is_stall) return subject;
   // As after an assertion: what was being done last is the best guess.
   const TimelineEvent& last = timeline.events[*timeline.violation];
   for (size_t i = *timeline.violation + 1; i-- > 0 && timeline.events[i].event + 1 >= last.event;) {
@@ -205,7 +220,8 @@ void MarkWitness(Timeline& timeline, uint64_t located) {
       });
   const bool is_dated = timeline.violation.has_value();
   if (!is_dated) timeline.violation = timeline.events.size() - 1;
-  const Named named = NamedIn(timeline);
+  // The words of a stall are prose about a client or a phase. They hold no evidence about keys.
+  const Named named = timeline.is_stall ? Named() : NamedIn(timeline);
   if (!is_dated && timeline.words.find("/final") != std::string::npos) {
     // The final read is no operation of the trace, but its replies are there.
     const Subject readers{.txns = {named.txns.begin(), named.txns.end()}};

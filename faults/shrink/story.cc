@@ -9,6 +9,7 @@
 #include "faults/explain/witness.h"
 #include "faults/run/count_text.h"
 #include "faults/shrink/capsule_edit.h"
+#include "faults/shrink/settings.h"
 #include "faults/shrink/story_focus.h"
 #include "faults/shrink/story_names.h"
 
@@ -221,22 +222,10 @@ std::string TellStory(const Capsule& capsule, const StorySources& sources) {
   const std::string spares = capsule.cluster.spares == 0 ? "" : ", " + CountText(capsule.cluster.spares, "spare store");
   told.push_back(Shortened(fmt::format("{}{}, {}; {}", CountText(capsule.cluster.stores, "store"), spares,
                                        CountText(capsule.client_count(), "client"), StreamsText(capsule))));
-  const std::vector<std::string> changed = ChangedKnobs(capsule);
-  if (!changed.empty()) {
-    std::string knobs = "unusual store options:";
-    for (const std::string& name : changed) knobs += fmt::format(" {}={}", name, capsule.cluster.knobs.at(name));
-    told.push_back(Shortened(knobs));
-  }
-  if (const std::vector<std::string> sites = PinnedSites(capsule); !sites.empty() && sites.size() <= kFewEntries) {
-    told.push_back(Shortened(fmt::format("buggify sites: {}", fmt::join(sites, " "))));
-  }
-  if (capsule.cluster.options_seed != 0) told.emplace_back("each store draws its own options at each start");
-  if (capsule.cluster.lying_fsync) told.emplace_back("the disks ignore fsync");
-  if (capsule.cluster.encrypted) told.emplace_back("stores encrypt their disks");
-  if (capsule.cluster.slice_units != 0) {
-    told.push_back(fmt::format("fibers yield after {} units of work", capsule.cluster.slice_units));
-  }
-  Timeline timeline{.words = sources.words, .events = ParseTrace(sources.trace)};
+  for (std::string& line : SettingsLines(capsule)) told.push_back(std::move(line));
+  Timeline timeline{.words = sources.words,
+                    .events = ParseTrace(sources.trace),
+                    .is_stall = sources.signature.starts_with("liveness/")};
   AddAnswers(timeline, sources.histories);
   MarkWitness(timeline, 0);
   const StoryFocus focus(timeline);
