@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "faults/explain/debugger.h"
+#include "faults/explain/work_tracer.h"
 #include "faults/run/signature.h"
 #include "runtime/base/parse_digits.h"
 #include "sim/crash_report.h"
@@ -37,6 +38,7 @@ void AddOutputs(CLI::App& command, RunOutputs& outputs) {
   command.add_flag("--json", outputs.json, "One JSON object instead of text");
   command.add_option("--trace", outputs.trace_path, "Write one line per event to this file, - for standard output");
   command.add_flag("--debug", outputs.debug, "With --trace: debug lines too, with clients' requests and replies");
+  command.add_flag("--fibers", outputs.fibers, "With --trace: which fiber runs, and where fibers wait for long");
   command.add_option("--events", outputs.events_path, "Write every event's hash to this file");
   command.add_option("--histories", outputs.history_folder, "Write the workloads' histories into this folder");
   command
@@ -83,6 +85,10 @@ Status RunFrame::Open(const RunOutputs& outputs, SimulationOptions& options) {
     options.events = break_at_.get();
   }
   const Status proven = ProveSimulator();
+  if (outputs.fibers && trace_ != nullptr) {
+    work_ = std::make_unique<WorkTracer>(*trace_, options.events);
+    options.events = work_.get();
+  }
   return proven.ok() ? proven : Status(StatusCode::kIoError, std::string(proven.message()));
 }
 
@@ -102,6 +108,7 @@ void RunFrame::OnCrash(const std::string& scenario, uint64_t seed,
 }
 
 Status RunFrame::Close() {
+  work_.reset();
   const Status events = events_ == nullptr ? Status::Ok() : events_->Close();
   const Status trace = trace_ == nullptr ? Status::Ok() : trace_->Close();
   ORRERY_RETURN_IF_ERROR(events.ok() ? trace : events);

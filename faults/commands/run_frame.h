@@ -20,19 +20,21 @@ class Trace;
 namespace orrery::faults {
 
 class BreakAtEvent;
+class WorkTracer;
 
 /// Where a run of this process writes what it does.
 struct RunOutputs {
   bool json = false;
   std::string trace_path;
   bool debug = false;
+  bool fibers = false;
   std::string events_path;
   std::string history_folder;
   std::string break_at;  ///< An event's number, or kBreakAtViolation; empty: none.
   std::string stop_at;   ///< See SimulationOptions.
 };
 
-/// --json, --trace, --debug, --events, --histories, --break-at and --stop-at.
+/// --json, --trace, --debug, --fibers, --events, --histories, --break-at and --stop-at.
 void AddOutputs(CLI::App& command, RunOutputs& outputs);
 
 /// kInvalidArgument if one of `outputs`, or `other_output`, is the file `input` under any name.
@@ -60,6 +62,7 @@ class RunFrame {
   std::unique_ptr<sim::Trace> trace_;
   std::unique_ptr<sim::EventFile> events_;
   std::unique_ptr<BreakAtEvent> break_at_;
+  std::unique_ptr<WorkTracer> work_;
 };
 
 /// How dead stack is filled before each event; set by main() before anything runs.
