@@ -167,5 +167,32 @@ class Passing(Case):
             self.assertEqual(re.findall(r"/boot\d+ +anomaly .*", trace), [], scenario)
 
 
+class Stalled(Case):
+    """Leaders hang on their disks until the run has used up its events."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        scenario = cls.lab / "stall.toml"
+        scenario.write_text('title = "Stall"\n[cluster]\nstores = 1\nrandom_knobs = false\n[run]\nevents_max = 3000\n'
+                            '[[workload]]\nname = "set"\nclients = 2\n'
+                            '[[fault]]\nkind = "stuck_disk"\nevery_seconds = 0.1\nlasts_seconds = 50\n')
+        cls.source = ("--scenario", scenario, "--seed", 1)
+
+    def test_unfinished_operations_are_followed_to_their_calls(self):
+        text = self.explain(*self.source)
+        self.assertEqual(len(re.findall(r"^What set0/client\d waited for since it began ", text, re.M)), 2, text)
+        self.assertRegex(text, r"\n  \d+x \w+ to store 1 -> ")
+        self.assertNotIn(" at 0x", text)
+
+    def test_following_the_fibers_changes_nothing(self):
+        for source in (self.source, ("--scenario", "dense", "--seed", 1)):
+            plain, traced = (json.loads(call("run", "--json", *source, *more).stdout)
+                             for more in ([], ["--trace", self.lab / "trace.txt", "--debug", "--fibers"]))
+            self.assertEqual(plain["fingerprint"], traced["fingerprint"])
+        verbs = set(re.findall(r" runtime +work +(\w+)", (self.lab / "trace.txt").read_text()))
+        self.assertEqual(verbs - {"reads"}, {"spawn", "run", "call", "serve", "answer", "error", "wait"})
+
+
 if __name__ == "__main__":
     unittest.main()

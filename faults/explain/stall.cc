@@ -150,7 +150,7 @@ class StallFollower {
       Steps& calls = failing[fmt::format("{} {} {} {}", task.lane, task.role, step.method(),
                                          FirstAfter(step.text, "region ").value_or(0))];
       if (!IsFailure(step)) calls.clear();
-      if (IsFailure(step) && !shown_.contains(&step)) calls.push_back(&step);
+      if (IsFailure(step) && !shown_.contains(IndexOf(&step))) calls.push_back(&step);
     }
     std::vector<Steps> loops;
     for (auto& [key, calls] : failing) {
@@ -184,6 +184,9 @@ class StallFollower {
   Steps StepsOf(const Tasks& tasks) const {
     return StepsIf(
         [&](const Step& step) { return tasks.contains(step.task) && (step.ended > from_ || step.began == from_); });
+  }
+  size_t IndexOf(const Step* step) const {
+    return step == nullptr ? SIZE_MAX : static_cast<size_t>(step - graph_.steps.data());
   }
   /// The call on whose behalf `task` runs, or null.
   const Step* ServedBy(uint64_t task) const {
@@ -246,7 +249,7 @@ class StallFollower {
 
   void AddGroup(const Steps& group, size_t depth, bool expands) {
     const Step& last = *group.back();
-    shown_.insert(group.begin(), group.end());
+    for (const Step* step : group) shown_.insert(IndexOf(step));
     std::string what = last.text;
     if (last.kind == Step::Kind::kWait) what = fmt::format("waited in \"{}\"", last.text);
     if (last.kind == Step::Kind::kCall)
@@ -289,8 +292,9 @@ class StallFollower {
       if (taken != graph_.steps.end())
         Line(depth, fmt::format("the lock of start_ts {} is from {}", *lock, NameOf(*taken)));
     }
-    const std::set<const Step*> all(calls.begin(), calls.end());
-    const Steps inner = StepsIf([&](const Step& step) { return all.contains(ServedBy(step.task)); });
+    std::set<size_t> all;
+    for (const Step* call : calls) all.insert(IndexOf(call));
+    const Steps inner = StepsIf([&](const Step& step) { return all.contains(IndexOf(ServedBy(step.task))); });
     const size_t before = text_.size();
     AddSteps(inner, depth + 1, KeyOf(last));
     if (text_.size() > before)
@@ -302,9 +306,9 @@ class StallFollower {
     const Step* const call = refused.kind == Step::Kind::kCall ? &refused : ServedBy(refused.task);
     if (call == nullptr || call->arrived == WorkGraph::kNever) return;
     const int64_t at = call == &refused ? call->arrived : refused.began;
-    std::set<const Step*> waiting;
+    std::set<size_t> waiting;
     for (const Step* outer = ServedBy(call->task); outer != nullptr; outer = ServedBy(outer->task))
-      waiting.insert(outer);
+      waiting.insert(IndexOf(outer));
     Steps holders;
     for (const Step& other : graph_.steps) {
       const int64_t left = other.answered == WorkGraph::kNever ? other.ended : other.answered;
@@ -312,14 +316,14 @@ class StallFollower {
     }
     // Long polls are the oldest, but hold nothing.
     std::ranges::stable_sort(holders, std::greater(), [&](const Step* holder) {
-      return std::tuple(waiting.contains(holder), holder->method() == call->method(), holder->arrived);
+      return std::tuple(waiting.contains(IndexOf(holder)), holder->method() == call->method(), holder->arrived);
     });
     for (size_t i = 0; i < std::min(holders.size(), kExpandedMax); ++i) {
       const Step* const holder = holders[i];
-      Line(depth,
-           fmt::format("store {} had been serving {} for {}{}", call->store, NameOf(*holder),
-                       Seconds(at - holder->arrived), waiting.contains(holder) ? ", which waits for this call" : ""));
-      if (i > 0 || waiting.contains(holder) || !shown_.insert(holder).second) continue;
+      Line(depth, fmt::format("store {} had been serving {} for {}{}", call->store, NameOf(*holder),
+                              Seconds(at - holder->arrived),
+                              waiting.contains(IndexOf(holder)) ? ", which waits for this call" : ""));
+      if (i > 0 || waiting.contains(IndexOf(holder)) || !shown_.insert(IndexOf(holder)).second) continue;
       AddSteps(StepsIf([&](const Step& step) { return ServedBy(step.task) == holder; }), depth + 1, "");
     }
   }
@@ -328,7 +332,7 @@ class StallFollower {
   const WorkGraph& graph_;
   int64_t from_ = 0;  ///< Only steps that overlap the time from here to `until_` are shown.
   int64_t until_ = 0;
-  std::set<const Step*> shown_;  ///< Never iterated.
+  std::set<size_t> shown_;
   std::string text_;
 };
 
