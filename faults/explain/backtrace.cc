@@ -17,13 +17,16 @@ constexpr size_t kFramesMax = 12;
 constexpr size_t kPlacesMax = 4;
 
 /// addr2line prints each address, then a function and a place for it and for each function that it was inlined into.
-std::vector<std::string> OutermostFrames(const std::string& output) {
+/// Returns the outermost one for each address, passing over places that hold one of the `skipped` texts.
+std::vector<std::string> OutermostFrames(const std::string& output, std::initializer_list<const char*> skipped = {}) {
   std::vector<std::string> frames;
   std::istringstream lines(output);
   for (std::string line, place; std::getline(lines, line);) {
     if (line.starts_with("0x")) {
       frames.emplace_back();
     } else if (!frames.empty() && std::getline(lines, place)) {
+      if (std::ranges::any_of(skipped, [&](const char* part) { return place.find(part) != std::string::npos; }))
+        continue;
       const size_t anonymous = line.rfind("(anonymous namespace)::");
       const size_t begin = anonymous == std::string::npos ? 0 : line.find("::", anonymous) + 2;
       const std::string name = line.substr(begin, line.find_first_of("(<[", begin) - begin);
@@ -43,12 +46,9 @@ std::vector<std::string> AddressesIn(const std::string& line) {
   return addresses;
 }
 
-/// Shortens "at orrery::F (/src/a/b.cc:7)" to "F (b.cc:7)". Empty for the code that every wait passes through.
+/// Shortens "at orrery::F (a/b.cc:7)" to "F (b.cc:7)".
 std::string PlaceOf(std::string frame) {
-  for (const char* common :
-       {"(/usr/", "(?", "runtime/fiber/", "runtime/rpc/", "runtime/base/", "client/caller.", "/work_tracer."}) {
-    if (frame.find(common) != std::string::npos) return "";
-  }
+  if (frame.empty()) return frame;
   const size_t path = frame.rfind('(') + 1;
   if (const size_t slash = frame.rfind('/'); slash != std::string::npos && slash >= path)
     frame.erase(path, slash + 1 - path);
@@ -68,7 +68,10 @@ std::string WithNamedPlaces(const std::string& text, const std::string& program)
   std::vector<std::string> command = {"/usr/bin/env", "addr2line", "-aifC", "-e", program};
   for (const auto& [address, place] : places) command.push_back(address);
   const Result<WorkerResult> named = RunToEnd(command, {});
-  const std::vector<std::string> frames = OutermostFrames(named.ok() ? named->output : "");
+  // Every wait or call passes through these.
+  const std::vector<std::string> frames = OutermostFrames(
+      named.ok() ? named->output : "",
+      {"/usr/", "??", "runtime/fiber/", "runtime/rpc/", "runtime/base/", "caller.", "request_sender.", "work_tracer."});
   if (frames.size() == places.size()) {
     for (size_t i = 0; auto& [address, place] : places) place = PlaceOf(frames[i++]);
   }

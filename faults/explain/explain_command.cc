@@ -66,7 +66,9 @@ Status RunExplain(ExplainArguments& arguments) {
   for (const std::string& key : arguments.keys) arguments.options.asked.keys.insert(EscapedKey(key));
   arguments.options.command = ExplainCommand(arguments.source);
   ORRERY_ASSIGN_OR_RETURN(Timeline timeline, LoadTimeline(arguments.source));
-  if (timeline.is_stall && arguments.options.asked.empty()) {
+  // What is missing at the end of a run, such as a notification, may be the work of a loop that is stuck.
+  const bool shows_at_end = timeline.violation && timeline.events[*timeline.violation].kind == "verdict";
+  if ((timeline.is_stall || shows_at_end) && arguments.options.asked.empty()) {
     ORRERY_ASSIGN_OR_RETURN(timeline.waits, LoadWaits(arguments.source, timeline));
   }
   ORRERY_ASSIGN_OR_RETURN(const std::string text, Explain(std::move(timeline), arguments.options));

@@ -66,11 +66,11 @@ class Explainer {
 
   std::string Text() {
     text_ = fmt::format("{}: {}\n", timeline_.title, timeline_.outcome);
-    for (const std::string& line : timeline_.settings) text_ += line + "\n";
     if (timeline_.violation) AddViolation();
     text_ += timeline_.waits;
     if (timeline_.violation && options_.asked.empty()) AddSyncedLosses();
     AddAnomalies();
+    if (!timeline_.settings.empty()) text_ += fmt::format("\n{}\n", fmt::join(timeline_.settings, "\n"));
     if (timeline_.violation || !options_.asked.empty()) {
       AddExcerpt();
     } else {
@@ -196,7 +196,7 @@ class Explainer {
 
   void AddExcerpt() {
     const size_t pivot = Pivot();
-    const size_t usual = timeline_.waits.empty() ? kUsualLines : kStallLines;
+    const size_t usual = timeline_.is_stall ? kStallLines : kUsualLines;
     std::vector<size_t> chosen =
         ChooseExcerpt(timeline_.events, subject_, pivot, options_.lines.value_or(options_.asked.empty() ? usual : 0));
     const auto place = std::lower_bound(chosen.begin(), chosen.end(), pivot);

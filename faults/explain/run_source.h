@@ -35,7 +35,7 @@ std::string ExplainCommand(const RunSource& source);
 /// Repeats the run in a child process, so that a node's crash ends only that, and marks the violation and its witness.
 /// Blocks until the run has ended. Fails with the child's message if the run cannot start.
 Result<Timeline> LoadTimeline(const RunSource& source);
-/// Repeats a run that stalls once more, with --fibers, and returns the text for Timeline::waits. Blocks likewise.
+/// Repeats the run once more, with --fibers, and returns the text for Timeline::waits. Blocks likewise.
 Result<std::string> LoadWaits(const RunSource& source, const Timeline& timeline);
 
 }  // namespace orrery::faults

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <cmath>
 #include <cstdlib>
 
 namespace orrery::faults {
@@ -18,9 +19,10 @@ constexpr int64_t kSecond = 1'000'000'000;
 constexpr int64_t kRecentNanos = 20 * kSecond;
 /// A failed attempt counts as much as a wait of this length, so that quick refusals are shown too.
 constexpr int64_t kFailureNanos = kSecond / 10;
-constexpr size_t kGroupsMax = 6;
+constexpr size_t kGroupsMax = 5;
 constexpr size_t kExpandedMax = 3;
-constexpr size_t kDepthMax = 4;
+/// In levels of indentation, of which a nested call takes two.
+constexpr size_t kDepthMax = 8;
 constexpr size_t kTextBytesMax = 200;
 
 std::string Seconds(int64_t nanos) {
@@ -65,9 +67,10 @@ class StallFollower {
   StallFollower(const Timeline& timeline, const WorkGraph& graph) : timeline_(timeline), graph_(graph) {}
 
   std::string Text() {
-    if (const WorkGraph::Operation* const named = NamedOperation()) {
-      FollowOperation(*named, IsDated() ? std::min(named->ended, graph_.end) : graph_.end);
-    } else {
+    if (const WorkGraph::Operation* const named = timeline_.is_stall ? NamedOperation() : nullptr) {
+      // If the words give a time, the client has had no success since then, also in later operations.
+      FollowOperation(*named, IsDated() && !named->acknowledged ? graph_.end : std::min(named->ended, graph_.end));
+    } else if (timeline_.is_stall) {
       FollowUnfinished();
     }
     FollowBackground();
@@ -77,21 +80,21 @@ class StallFollower {
  private:
   bool IsDated() const { return timeline_.words.find(" began ") == timeline_.words.find(' '); }
 
-  /// The operation that began at the time in the words, or else the client's first one since its last success.
+  /// The operation that began at the time in the words, or else the client's longest one since its last success.
   const WorkGraph::Operation* NamedOperation() const {
     const std::string& words = timeline_.words;
     const std::string client = words.substr(0, words.find(' '));
     const size_t at = IsDated() ? words.find(" at ") : std::string::npos;
-    const double stated = at == std::string::npos ? 0 : std::strtod(&words[at + 4], nullptr) * kSecond;
-    const auto distance = [&](const WorkGraph::Operation& one) {
-      return std::abs(static_cast<double>(one.began) - stated);
-    };
+    const int64_t stated = at == std::string::npos ? 0 : std::llround(std::strtod(&words[at + 4], nullptr) * kSecond);
+    const auto length = [&](const WorkGraph::Operation& one) { return std::min(one.ended, graph_.end) - one.began; };
     const WorkGraph::Operation* found = nullptr;
     for (const WorkGraph::Operation& operation : graph_.operations) {
       if (operation.client != client) continue;
       // Several operations may begin within the stated millisecond, and all but the last of them were quick.
-      const bool fits = at != std::string::npos ? distance(operation) <= 1e6 : found == nullptr || found->acknowledged;
+      const bool fits = at != std::string::npos ? std::abs(operation.began - stated) <= kSecond / 1000
+                                                : !found || found->acknowledged || length(operation) > length(*found);
       if (fits) found = &operation;
+      if (at == std::string::npos && operation.acknowledged) found = &operation;
     }
     return found;
   }
@@ -125,7 +128,9 @@ class StallFollower {
     from_ = from;
     until_ = until;
     const Tasks own = WithChildren({task}, began);
-    AddSteps(StepsOf(own), 1, "");
+    const Steps steps = StepsOf(own);
+    AddSteps(steps, 1, "");
+    if (std::ranges::none_of(steps, [](const Step* step) { return step->text.starts_with("stream"); })) return;
     Tasks servers;
     for (const auto& [stream, readers] : graph_.streams) {
       if (std::ranges::none_of(readers, [&](uint64_t reader) { return own.contains(reader); })) continue;
@@ -143,6 +148,7 @@ class StallFollower {
   void FollowBackground() {
     from_ = std::max(graph_.phase_began, graph_.end - kRecentNanos);
     until_ = graph_.end;
+    is_brief_ = true;
     std::map<std::string, Steps> failing;
     for (const Step& step : graph_.steps) {
       const WorkGraph::Task& task = graph_.tasks.at(step.task);
@@ -217,8 +223,10 @@ class StallFollower {
     return total;
   }
   int64_t WeightOf(const Steps& steps) const {
-    const bool is_failure = IsFailure(*steps[0]) || steps[0]->kind == Step::Kind::kNote;
-    return TimeOf(steps) + (is_failure ? std::ssize(steps) * kFailureNanos : 0);
+    const int64_t each = IsFailure(*steps[0])                  ? kFailureNanos
+                         : steps[0]->kind == Step::Kind::kNote ? kFailureNanos / 10
+                                                               : 0;
+    return TimeOf(steps) + std::ssize(steps) * each;
   }
 
   void Line(size_t depth, const std::string& text) { text_ += std::string(2 * depth, ' ') + text + "\n"; }
@@ -238,13 +246,16 @@ class StallFollower {
         groups.push_back(std::move(group));
     }
     std::ranges::stable_sort(groups, std::greater(), [&](const Steps& group) { return WeightOf(group); });
-    const size_t count = std::min(groups.size(), depth <= 2 ? kGroupsMax : kExpandedMax);
-    size_t expanded = 0;
+    // Calls that succeeded at once explain nothing.
+    std::erase_if(groups, [&](const Steps& group) { return WeightOf(group) < kFailureNanos / 10; });
+    const size_t count = std::min(groups.size(), is_brief_ ? 2 : depth <= 2 ? kGroupsMax : kExpandedMax);
+    size_t calls_left = depth <= 2 && !is_brief_ ? 2 : 1;
     for (size_t i = 0; i < count; ++i) {
       const bool is_call = groups[i][0]->kind == Step::Kind::kCall;
-      AddGroup(groups[i], depth, depth < 2 * kDepthMax && (!is_call || expanded++ < (depth <= 2 ? kExpandedMax : 1)));
+      AddGroup(groups[i], depth, depth < kDepthMax && (!is_call || calls_left > 0));
+      if (is_call && calls_left > 0) --calls_left;
     }
-    if (groups.size() > count) Line(depth, fmt::format("(other kinds of step: {})", groups.size() - count));
+    if (groups.size() > count) Line(depth, fmt::format("(less costly kinds of step: {})", groups.size() - count));
   }
 
   void AddGroup(const Steps& group, size_t depth, bool expands) {
@@ -292,6 +303,7 @@ class StallFollower {
       if (taken != graph_.steps.end())
         Line(depth, fmt::format("the lock of start_ts {} is from {}", *lock, NameOf(*taken)));
     }
+    if (is_brief_) return;
     std::set<size_t> all;
     for (const Step* call : calls) all.insert(IndexOf(call));
     const Steps inner = StepsIf([&](const Step& step) { return all.contains(IndexOf(ServedBy(step.task))); });
@@ -323,7 +335,7 @@ class StallFollower {
       Line(depth, fmt::format("store {} had been serving {} for {}{}", call->store, NameOf(*holder),
                               Seconds(at - holder->arrived),
                               waiting.contains(IndexOf(holder)) ? ", which waits for this call" : ""));
-      if (i > 0 || waiting.contains(IndexOf(holder)) || !shown_.insert(IndexOf(holder)).second) continue;
+      if (i > 0 || is_brief_ || waiting.contains(IndexOf(holder)) || !shown_.insert(IndexOf(holder)).second) continue;
       AddSteps(StepsIf([&](const Step& step) { return ServedBy(step.task) == holder; }), depth + 1, "");
     }
   }
@@ -332,6 +344,7 @@ class StallFollower {
   const WorkGraph& graph_;
   int64_t from_ = 0;  ///< Only steps that overlap the time from here to `until_` are shown.
   int64_t until_ = 0;
+  bool is_brief_ = false;  ///< For work that may have nothing to do with the failure.
   std::set<size_t> shown_;
   std::string text_;
 };

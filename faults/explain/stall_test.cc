@@ -33,8 +33,9 @@ class Scene {
     Work(fmt::format("run {}", task));
     Line(lane, fmt::format("log debug client: done {} -> {}", request, answer));
   }
-  std::string Followed(std::string words) const {
-    return FollowStall({.words = std::move(words), .events = ParseTrace(trace_)}, ParseWork(trace_));
+  std::string Followed(std::string words, bool is_stall = true) const {
+    return FollowStall({.words = std::move(words), .events = ParseTrace(trace_), .is_stall = is_stall},
+                       ParseWork(trace_));
   }
 
  private:
@@ -90,6 +91,7 @@ TEST_CASE("FollowStall: an error that the answer hides is shown, and so is the o
   const std::string text = scene.Followed("client2 has had no success for 7.5 s");
   CHECK(text.find("1x met the error TIMEOUT: no quorum") != std::string::npos);
   CHECK(text.find("the lock of start_ts 77 is from KvPrewrite of client1 put k1\n") != std::string::npos);
+  CHECK(scene.Followed("client2 read a wrong value", false).empty());
   CHECK(text.find("What client1") == std::string::npos);
 }
 
@@ -105,6 +107,7 @@ TEST_CASE("FollowStall: without an operation, a loop that keeps its stale route 
       scene.Done(feed, "node1", request, second == 6 && request[14] == '3' ? "ok" : "failed \"UNAVAILABLE: no link\"");
     }
   }
+  CHECK(scene.Followed("a key lacks an event", false) == scene.Followed("settle: clients wait"));
   CHECK(scene.Followed("finish: after healing: TIMEOUT: stream") == R"(
 Background work whose calls still fail at the end: 1
   the fiber "feed" of node1:

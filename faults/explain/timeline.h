@@ -56,7 +56,7 @@ struct Timeline {
   Subject subject;  ///< Of the anomaly if there is one, else of the witness.
   /// True if the failure is a lack of progress, and no broken rule of safety.
   bool is_stall = false;
-  std::string waits;                  ///< What FollowStall() says about a stall.
+  std::string waits;                  ///< What FollowStall() says about the run.
   std::vector<std::string> settings;  ///< SettingsLines() of the capsule, if the run is one.
 };
 

@@ -40,7 +40,7 @@ struct WorkGraph {
     int64_t arrived = kNever;
     int64_t answered = kNever;  ///< When the store answered, which the caller may never have learnt.
 
-    std::string_view method() const { return std::string_view(text).substr(0, text.find(' ')); }
+    std::string_view method() const { return std::string_view(text).substr(0, text.find(" store ")); }
   };
   struct Operation {
     std::string client;
