@@ -141,8 +141,10 @@ Result<Timeline> LoadTimeline(const RunSource& source) {
   const ScratchFolder folder;
   ORRERY_RETURN_IF_ERROR(folder.status());
   const std::string trace_path = folder.path() + "/trace.txt";
-  ORRERY_ASSIGN_OR_RETURN(const nlohmann::json report,
-                          RunChild(source, {"--trace", trace_path, "--debug", "--histories", folder.path()}));
+  std::vector<std::string> outputs = {"--trace", trace_path, "--debug", "--histories", folder.path()};
+  const std::string capsule_path = source.file.empty() ? folder.path() + "/run.toml" : source.file;
+  if (source.file.empty()) outputs.insert(outputs.end(), {"--capsule", capsule_path});
+  ORRERY_ASSIGN_OR_RETURN(const nlohmann::json report, RunChild(source, outputs));
   Timeline timeline{.title = fmt::format("{} seed {}", report.value("scenario", ""), report.value("seed", uint64_t{0})),
                     .outcome = report.value("outcome", ""),
                     .words = report.value("words", ""),
@@ -151,7 +153,7 @@ Result<Timeline> LoadTimeline(const RunSource& source) {
   ORRERY_ASSIGN_OR_RETURN(const std::string trace, ReadWholeFile(trace_path));
   timeline.events = ParseTrace(trace);
   timeline.is_stall = report.value("exit_code", 0) == static_cast<int>(sim::ExitCode::kLiveness);
-  if (const Result<Capsule> capsule = ReadCapsule(source.file); capsule.ok())
+  if (const Result<Capsule> capsule = ReadCapsule(capsule_path); capsule.ok() && timeline.outcome != "ok")
     timeline.settings = SettingsLines(*capsule);
   AddAnswers(timeline, ReadHistories(folder.path()));
   if (timeline.outcome != "ok") {

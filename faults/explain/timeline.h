@@ -57,7 +57,7 @@ struct Timeline {
   /// True if the failure is a lack of progress, and no broken rule of safety.
   bool is_stall = false;
   std::string waits;                  ///< What FollowStall() says about the run.
-  std::vector<std::string> settings;  ///< SettingsLines() of the capsule, if the run is one.
+  std::vector<std::string> settings;  ///< SettingsLines() of a failing run, unless `serve` recorded it.
 };
 
 /// The five columns of a line of a trace. `event` is 0 if the line is no event.
