@@ -36,15 +36,15 @@ bool HasRawWrites(StoreData& data) {
   return std::ranges::any_of(all, writes) || std::ranges::any_of(all, repeats);
 }
 
-/// Returns how many requests and pins may keep writes paused.
+/// Returns how many requests and pins may keep writes paused. How long a pin lasts is not judged here: the backup
+/// workload compares what it reads through one with what was written.
 size_t CheckBackups(const Inspection& at) {
-  const std::optional<BackupService>& backups = at.layers.services.backups_;
-  if (!backups) return 0;
-  const RawPins& pins = backups->pins_;
+  const BackupService& backups = at.layers.services.backups_;
+  const RawPins& pins = backups.pins_;
   at.rules.Held("backup-pins", pins.held_.size(), pins.expiring_.running() ? 1 : 0);
   at.rules.Derived("backup-pin-index", pins.ids_.size(), pins.held_.size());
   const auto is_open = [](const auto& entry) { return !entry.second.confirmed; };
-  return backups->region_requests_.count() + static_cast<size_t>(std::ranges::count_if(pins.held_, is_open));
+  return backups.region_requests_.count() + static_cast<size_t>(std::ranges::count_if(pins.held_, is_open));
 }
 
 void CheckFeeds(const Inspection& at) {
@@ -60,7 +60,8 @@ void CheckFeeds(const Inspection& at) {
   at.rules.HeldExactly("change-index-bytes", feeds->index_budget_->bytes, bytes);
 }
 
-/// Not even a restart forgets a revocation that the store has confirmed.
+/// Not even a restart forgets a revocation that the store has confirmed. The bound is what an earlier process had
+/// stored.
 void CheckPolicy(const Inspection& at) {
   const PolicyKeeper& policy = at.layers.data.policy();
   const uint64_t revision = policy.users() == nullptr ? 0 : policy.users()->snapshot().policy().revision();
@@ -101,7 +102,7 @@ void CheckServices(const Inspection& at) {
   if (const std::optional<FeedService>& feeds = services.feeds_) {
     CheckReadBudget(at, "feed-read-budget", feeds->read_budget_, feeds->requests_.count());
   }
-  const size_t backup_requests = services.backups_ ? services.backups_->requests_.count() : 0;
+  const size_t backup_requests = services.backups_.requests_.count();
   if (data.admission().bytes() > 0 && raw_requests + txn_requests + backup_requests == 0) {
     at.rules.Held("admitted-bytes", data.admission().bytes(), HasRawWrites(data) ? 1 : 0);
   }

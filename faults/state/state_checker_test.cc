@@ -407,8 +407,8 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: the services of a store") {
   CHECK(WithEntry(writes.log_end_.names_, {}) == "state-held/log-end-index");
   const std::shared_ptr<void> pause = std::make_shared<int>();
   CHECK(With(writes.pause_, pause) == "state-held/write-pause");
-  CHECK(WithEntry(services().backups_->pins_.held_, 1) == "state-held/backup-pins");
-  CHECK(WithEntry(services().backups_->pins_.ids_, {}) == "state-derived/backup-pin-index");
+  CHECK(WithEntry(services().backups_.pins_.held_, 1) == "state-held/backup-pins");
+  CHECK(WithEntry(services().backups_.pins_.ids_, {}) == "state-derived/backup-pin-index");
   CHECK(With(services().feeds_->read_budget_.turn_.locked_, true) == "state-held/feed-read-budget");
   const std::shared_ptr<txn::ChangeBudget>& change_budget = services().feeds_->index_budget_;
   CHECK(With(change_budget->bytes, 1) == "state-held/change-index-bytes");
