@@ -60,6 +60,7 @@ class SimProcess final : public Process {
   explicit SimProcess(NodeBoot& boot) : Process([this] { return resident_bytes_; }), boot_(boot) {}
   void Exit(Status reason) override;
   const std::optional<Status>& reason() const { return reason_; }
+  NodeBoot& boot() { return boot_; }
   size_t resident_bytes() const { return resident_bytes_; }
   void set_resident_bytes(size_t bytes) { resident_bytes_ = bytes; }
 

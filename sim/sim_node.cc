@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "runtime/fiber/turn.h"
 #include "sim/disk/sim_disk.h"
 #include "sim/node_boot.h"
 #include "sim/rocks/sim_rocks_host.h"
@@ -141,6 +142,30 @@ void SimNode::FireTimers() {
   boot_->scheduler.FireTimers(now);
 }
 
+void SimNode::RunFibers() {
+  if (!holds_.filter) return void(boot_->scheduler.RunReady());
+  RunReadyExcept(boot_->scheduler, [this](const Fiber& fiber) {
+    const bool is_held = holds_.filter(fiber);
+    holds_.any |= is_held;
+    return is_held;
+  });
+}
+
+void SimNode::OfferHeldFibers() {
+  Deliver([this] {
+    holds_.any = false;
+    ReleaseHeldFibers(boot_->scheduler);
+  });
+}
+
+void HoldFibers(Runtime& runtime, FiberFilter filter) {
+  dynamic_cast<SimProcess&>(runtime.process).boot().sim_node().HoldFibers(std::move(filter));
+}
+
+void OfferHeldFibers(Runtime& runtime) {
+  dynamic_cast<SimProcess&>(runtime.process).boot().sim_node().OfferHeldFibers();
+}
+
 void SimNode::RunTurn(FunctionRef<void()> code) {
   ORRERY_ASSERT(up());
   ORRERY_ASSERT(!core_.turn_running);
@@ -154,7 +179,7 @@ void SimNode::RunTurn(FunctionRef<void()> code) {
     const HeapAccount::Scope heap(heap_.id());
     FireTimers();
     code();
-    boot_->scheduler.RunReady();
+    RunFibers();
   }
   in_turn_ = false;
   core_.turn_running = false;
@@ -229,11 +254,11 @@ void SimNode::OnWake() {
 
 void SimNode::CountOwnTurn() {
   if (boot_->scheduler.NextTimer() <= MonotonicNow()) return;
-  if (core_.now() - own_turns_since_ > kBusyLoopSpan.count()) {
-    own_turns_since_ = core_.now();
-    own_turns_ = 0;
+  if (core_.now() - own_turns_.since > kBusyLoopSpan.count()) {
+    own_turns_.since = core_.now();
+    own_turns_.count = 0;
   }
-  if (++own_turns_ == kBusyLoopTurns) core_.restless = this;
+  if (++own_turns_.count == kBusyLoopTurns) core_.restless = this;
 }
 
 /// A loop that was busy finds everything at once. It may handle the input before it looks at its timers, or after.
@@ -336,6 +361,7 @@ void SimNode::EndBoot(CrashKind kind, bool tell_network) {
   core_.queue.Cancel(background_.get());
   background_parked_ = false;
   backlog_.clear();
+  holds_.any = false;
   paused_ = false;
   stop_requested_at_.reset();
   if (tell_network) {

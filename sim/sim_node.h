@@ -12,6 +12,7 @@
 #include "runtime/network.h"
 #include "runtime/node.h"
 #include "sim/heap_account.h"
+#include "sim/held_fibers.h"
 #include "sim/inside_node.h"
 #include "sim/machine_keys.h"
 #include "sim/node_clock.h"
@@ -81,6 +82,10 @@ class SimNode final : public NodeContext {
   void Settle();
   /// Lets parked jobs go on (resumed, disk no longer stuck).
   void Unpark();
+  /// These implement held_fibers.h.
+  void HoldFibers(FiberFilter filter) { holds_.filter = std::move(filter); }
+  void OfferHeldFibers();
+  bool holds_fibers() const { return holds_.any; }
 
   /// Virtual time as of now in this node's turn, ahead of the world's after a jump of FreshNow().
   int64_t turn_now() const { return core_.now() + turn_offset_; }
@@ -118,6 +123,7 @@ class SimNode final : public NodeContext {
   void ArmWake();
   void ArmBackground(Duration busy);
   void FireTimers();
+  void RunFibers();
   void DrainBacklog();
   /// A turn that only its own fibers wanted. So many in so short a time that it cannot be work end the run: work waits
   /// for something now and then.
@@ -161,10 +167,16 @@ class SimNode final : public NodeContext {
   int64_t jobs_until_ = 0;       ///< The ends of its jobs, beside the loop.
   int64_t slow_jobs_until_ = 0;  ///< Of those that began on a slow disk.
   int64_t wake_at_ = 0;
-  int64_t own_turns_since_ = 0;
-  uint64_t own_turns_ = 0;
+  struct {
+    int64_t since = 0;
+    uint64_t count = 0;
+  } own_turns_;
   std::optional<CrashKind> crash_in_disk_;
   std::optional<CrashKind> chosen_crash_;  ///< It has happened to the disk, and the process ends with this event.
+  struct {
+    FiberFilter filter;
+    bool any = false;
+  } holds_;
   std::deque<std::function<void()>> backlog_;
   std::unique_ptr<WakeEvent> wake_;
   std::unique_ptr<BackgroundEvent> background_;

@@ -23,8 +23,10 @@ struct FiberSwitch {
   static void EndSlice(Fiber* fiber);
   /// The fiber that is resumed next may count `units` of work before it yields.
   static void BeginSlice(size_t units);
-  /// Implements Scheduler::RunReady and RunReadyUntil; returns the number of resumptions.
-  static size_t RunTurn(Scheduler& scheduler, size_t resumptions_max, FunctionRef<bool()> is_over);
+  /// Implements Scheduler::RunReady and the functions of turn.h; returns the number of resumptions.
+  static size_t RunTurn(Scheduler& scheduler, size_t resumptions_max, FunctionRef<bool()> is_over,
+                        const FunctionRef<bool(const Fiber&)>* is_held = nullptr);
+  static void ReleaseHeld(Scheduler& scheduler);
   /// The return addresses of a suspended fiber's frames, innermost first; how many.
   static size_t Backtrace(Fiber* fiber, void** frames, size_t frames_max);
 

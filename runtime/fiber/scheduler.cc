@@ -156,7 +156,8 @@ bool Scheduler::HasReady() const {
 
 /// Ready fibers share one slice of counted work; then fibers in long loops share another, in rotation. So a fiber with
 /// little to do, such as Raft's, never waits for a whole slice of each of the others.
-size_t FiberSwitch::RunTurn(Scheduler& scheduler, size_t resumptions_max, FunctionRef<bool()> is_over) {
+size_t FiberSwitch::RunTurn(Scheduler& scheduler, size_t resumptions_max, FunctionRef<bool()> is_over,
+                            const FunctionRef<bool(const Fiber&)>* is_held) {
   ORRERY_ASSERT(!scheduler.firing_);
   const FlagScope running(LoopRuns(), "RunReady");
   // What yielded in the last round goes behind what has become ready since.
@@ -173,6 +174,7 @@ size_t FiberSwitch::RunTurn(Scheduler& scheduler, size_t resumptions_max, Functi
   size_t resumptions = 0;
   size_t units_left = kWorkUnitsPerSlice;
   const auto resume = [&](Fiber* fiber) {
+    if (is_held != nullptr && (*is_held)(*fiber)) return;
     BeginSlice(std::max(units_left, kShortestSliceUnits));
     scheduler.Resume(fiber);
     units_left -= std::min(units_left, CountedWork());
@@ -201,6 +203,23 @@ size_t Scheduler::RunReady(size_t resumptions_max) {
 
 void RunReadyUntil(Scheduler& scheduler, FunctionRef<bool()> is_over) {
   FiberSwitch::RunTurn(scheduler, SIZE_MAX, is_over);
+}
+
+void RunReadyExcept(Scheduler& scheduler, FunctionRef<bool(const Fiber&)> is_held) {
+  FiberSwitch::RunTurn(
+      scheduler, SIZE_MAX, [] { return false; }, &is_held);
+}
+
+/// A held fiber is one that is ready, but stands in no queue.
+void FiberSwitch::ReleaseHeld(Scheduler& scheduler) {
+  for (Fiber* fiber = scheduler.fibers_.front(); fiber != nullptr; fiber = scheduler.fibers_.Next(fiber)) {
+    const bool is_queued = fiber->ready_hook_.is_linked() || fiber->ready_node_.queued();
+    if (fiber->state_ == Fiber::State::kReady && !is_queued) scheduler.MakeReady(fiber);
+  }
+}
+
+void ReleaseHeldFibers(Scheduler& scheduler) {
+  FiberSwitch::ReleaseHeld(scheduler);
 }
 
 void Scheduler::Resume(Fiber* fiber) {
