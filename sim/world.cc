@@ -259,7 +259,7 @@ size_t World::ResidentBytes(NodeId node) const {
 
 bool World::HasDelayedJob(NodeId node) const {
   SimNode& machine = Find(*core_, node);
-  return machine.up() && machine.boot()->offload.Delayed();
+  return machine.up() && (machine.boot()->offload.Delayed() || machine.holds_fibers());
 }
 
 Duration World::Now() const {
