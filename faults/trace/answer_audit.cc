@@ -82,6 +82,7 @@ void AnswerAudit::OnAlive(Timestamp start, const Bytes& key, uint64_t ttl_ms, Ti
                      min_commit.value(), history.longest_ttl_ms, history.min_commit.value()));
 }
 
+/// The time is the request's. The TTL is the lock's, which RequestAudit has compared with the requests for it.
 void AnswerAudit::OnExpired(Timestamp start, const Bytes& key, Timestamp now, bool is_forced) {
   if (!Knows(start, {key})) return;
   const LockHistory history = HistoryOf(start, key);

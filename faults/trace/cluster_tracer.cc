@@ -8,6 +8,7 @@
 #include "api/protocol/request_observer.h"
 #include "client/request_text.h"
 #include "faults/invariants/late_request_invariant.h"
+#include "faults/state/serving_layers.h"
 #include "faults/trace/answer_promises.h"
 #include "faults/trace/key_text.h"
 #include "faults/trace/region_tracer.h"
@@ -17,6 +18,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "server/node/store_data.h"
 #include "sim/heap_account.h"
 #include "sim/inside_node.h"
 #include "sim/trace.h"
@@ -40,6 +42,17 @@ class ClusterTracer::State {
                         kind, text);
   }
 
+  /// The cluster's time as the store knows it; 0 if it does not serve.
+  uint64_t KnownMs(StoreId store) const {
+    const std::optional<NodeLayers> layers = ServingLayers(world, NodeIdOf(store));
+    return layers ? layers->data.time().ms() : 0;
+  }
+  uint64_t LatestKnownMs() const {
+    uint64_t latest = 0;
+    for (const auto& [store, tracer] : stores) latest = std::max(latest, KnownMs(store));
+    return latest;
+  }
+
   sim::World& world;
   ViolationSink fail;
   StoreId speaker;  ///< The store that the next lines are about.
@@ -53,7 +66,8 @@ class ClusterTracer::State {
   VersionAudit audit{report};
   AnswerAudit answers{report, audit};
   PromiseLedger ledger{report, audit};
-  RowTracer rows{has_trace() ? write : nullptr, report, audit, answers, ledger};
+  RequestAudit requests{report, audit, [this] { return LatestKnownMs(); }};
+  RowTracer rows{has_trace() ? write : nullptr, report, audit, answers, ledger, &requests};
   std::map<StoreId, std::unique_ptr<StoreObserver>> stores;
   std::map<StoreId, LateRequestInvariant> pauses;
 };
@@ -157,6 +171,7 @@ class ClusterTracer::State::StoreTracer final : public StoreObserver, public Req
  private:
   OnReply AuditOfReply(std::string_view method, const google::protobuf::Message& request) {
     const sim::HeapAccount::Scope not_the_stores(0);
+    state_.requests.OnRequest(method, request, state_.KnownMs(store_));
     AnswerJudge promises = JudgeOfAnswerTo(request, {store_, state_.answers, state_.ledger});
     AnswerJudge data = IsSnapshotRead(request) ? JudgeOfRows(method, request) : nullptr;
     if (!promises && !data) return [](const google::protobuf::Message&) {};

@@ -23,6 +23,9 @@ class PromiseLedger {
   /// `versions` outlives it.
   PromiseLedger(ViolationSink report, const VersionAudit& versions) : report_(std::move(report)), versions_(versions) {}
 
+  /// As VersionAudit::IsExempt.
+  bool IsExempt(ByteView key) const { return versions_.IsExempt(key); }
+
   // ---- Reads: whoever chooses commit timestamps must know of every read that was answered. ----
 
   /// The store that must remember a read. If `region` is valid, it must do so only while it leads that region in

@@ -6,6 +6,7 @@
 #include "api/proto/kvrpcpb.pb.h"
 #include "faults/trace/answer_promises.h"
 #include "faults/trace/row_tracer.h"
+#include "raft/kv/raw_value.h"
 #include "txn/mvcc/version_key.h"
 
 namespace orrery::faults {
@@ -14,6 +15,10 @@ namespace {
 /// The log of one region that holds all keys, and the answers of its store about one transaction with primary "a".
 class Promised {
  public:
+  /// With `audits_requests`, every change needs a request too.
+  explicit Promised(bool audits_requests = false)
+      : rows_({}, sink, audit, answers, ledger, audits_requests ? &requests : nullptr) {}
+
   static constexpr StoreId kStore{1};
   static constexpr uint64_t kStart = 10;
 
@@ -73,9 +78,10 @@ class Promised {
   VersionAudit audit{sink};
   AnswerAudit answers{sink, audit};
   PromiseLedger ledger{sink, audit};
+  RequestAudit requests{sink, audit, [] { return 0; }};
 
  private:
-  RowTracer rows_{{}, sink, audit, answers, ledger};
+  RowTracer rows_;
   LogIndex index_;
   std::string signature_;
 };
@@ -272,6 +278,99 @@ TEST_CASE_FIXTURE(Promised,
   CHECK(Verdict().empty());
   Lock("c");
   CHECK(Verdict() == "promise-kept/resolved");
+}
+
+/// A put of "v" under "a" has been asked for, with a TTL of 50 ms.
+class Requested : public Promised {
+ public:
+  Requested() : Promised(true) {
+    kvrpcpb::PrewriteRequest request;
+    request.set_start_version(kStart);
+    request.set_primary_lock("a");
+    request.set_lock_ttl(50);
+    request.add_mutations()->set_key("a");
+    request.mutable_mutations(0)->set_value("v");
+    Ask(request);
+  }
+  void Ask(const google::protobuf::Message& request) { requests.OnRequest("", request, 10'500); }
+  std::string Locking(ByteView key, txn::LockRecord lock) { return Lock(key, std::move(lock)), Verdict(); }
+};
+
+TEST_CASE_FIXTURE(Requested, "Requests: a lock has the key, the value and the terms that were asked for") {
+  txn::LockRecord lock{.ttl_ms = 50, .value = "v"};
+  SUBCASE("a shorter life") {
+    lock.ttl_ms = 49;
+  }
+  SUBCASE("a longer life") {
+    lock.ttl_ms = 51;
+  }
+  SUBCASE("another value") {
+    lock.value = "w";
+  }
+  SUBCASE("an async commit") {
+    lock = {.ttl_ms = 50, .min_commit = Timestamp(12), .async_commit = true, .value = "v"};
+  }
+  CHECK(Locking("a", lock) == "unasked-change/lock");
+  CHECK(Locking("b", {.ttl_ms = 50, .value = "v"}) == "unasked-change/lock");
+}
+
+TEST_CASE_FIXTURE(Requested, "Requests: a lock ends only as somebody has asked") {
+  REQUIRE(Locking("a", {.ttl_ms = 50, .value = "v"}).empty());
+  kvrpcpb::CheckTxnStatusRequest status;
+  status.set_primary_key("a");
+  status.set_lock_ts(kStart);
+  std::string expected = "unasked-change/rollback";
+  uint64_t end = kStart;
+  SUBCASE("another key is rolled back") {
+    Ask(About<kvrpcpb::BatchRollbackRequest>({"b"}));
+  }
+  SUBCASE("it is alive") {
+    status.set_current_ts(MakeTimestamp(50, 0).value());
+  }
+  SUBCASE("it has expired") {
+    status.set_current_ts(MakeTimestamp(51, 0).value());
+    expected = "";
+  }
+  SUBCASE("it commits") {
+    end = 12;
+    expected = "unasked-change/commit";
+  }
+  Ask(status);
+  End("a", end);
+  CHECK(Verdict() == expected);
+}
+
+TEST_CASE_FIXTURE(Requested, "Requests: a raw key lives for its TTL, and goes only if it is named or has expired") {
+  const auto change = [this](ByteView key, std::optional<RawValue> value) {
+    Change({{.key = RowKey(KeyMode::kRaw, Keyspace(), key),
+             .value = value ? std::optional(EncodeRawValue(*value)) : std::nullopt}});
+    return Verdict();
+  };
+  kvrpcpb::RawPutRequest put;
+  put.set_key("k");
+  put.set_value("v");
+  put.set_ttl(5);
+  Ask(put);
+  for (const uint64_t wrong : {0, 15, 17}) CHECK(change("k", RawValue{"v", wrong}) == "unasked-change/raw");
+  CHECK(change("k", RawValue{"w", 16}) == "unasked-change/raw");
+  CHECK(change("l", RawValue{"v", 16}) == "unasked-change/raw");
+  const auto put_and_delete = [&] {
+    CHECK(change("k", RawValue{"v", 16}).empty());
+    return change("k", std::nullopt);
+  };
+  kvrpcpb::RawDeleteRangeRequest range;
+  range.set_end_key("k");
+  Ask(range);
+  Apply(EncodeClock(15'999));
+  CHECK(put_and_delete() == "unasked-change/raw");
+  SUBCASE("a range has it") {
+    range.set_end_key("l");
+    Ask(range);
+  }
+  SUBCASE("it has expired") {
+    Apply(EncodeClock(16'000));
+  }
+  CHECK(put_and_delete().empty());
 }
 
 }  // namespace

@@ -63,6 +63,8 @@ void RowTracer::OnCommand(const Region& region, LogPosition at, size_t place, By
     });
     audit_.OnGarbagePoints(command.garbage, region.begin, region.end);
     ledger_.OnSafePoint(region.begin, region.end, command.garbage.safe);
+  } else if (command.kind == DataCommandKind::kClock) {
+    if (requests_ != nullptr) requests_->OnClock(command.clock_ms);
   } else if (command.kind == DataCommandKind::kFence) {
     for (const KeySpan& range : command.fence.ranges) audit_.Exempt(range.begin, range.end);
     Line("fence", [&] { return command.fence.ToString() + " " + FencePhaseName(command.fence.phase); });
@@ -98,6 +100,7 @@ void RowTracer::TraceWrite(const DataCommand& command) {
 
 void RowTracer::TraceRaw(const WriteId& id, const RowChangeView& row) {
   Line("write", [&] { return fmt::format("{}: {}, {}", TracedKey(row.key), RawChangeText(row), WriteName(id)); });
+  if (requests_ != nullptr) requests_->OnRawChange(id, row.key, row.value);
   if (!id.named()) return;
   ledger_.OnWrite(row.key, id, version_);
   if (!raw_writes_.emplace(id.session, id.number, row.key).second && !audit_.IsExempt(row.key)) {
@@ -114,6 +117,7 @@ void RowTracer::TraceLock(const RowChangeView& row) {
         return fmt::format("{} start_ts {}: the {} lock is removed", TracedKey(row.key), lock->start.value(),
                            lock->prewritten() ? "prewritten" : "pessimistic");
       });
+      if (requests_ != nullptr) requests_->OnRollback(row.key, lock->start);
     }
     answers_.OnUnlock(row.key);
     return audit_.OnUnlock(row.key);
@@ -130,6 +134,7 @@ void RowTracer::TraceLock(const RowChangeView& row) {
   audit_.OnLock(row.key, *lock);
   answers_.OnLock(row.key, *lock);
   ledger_.OnLock(row.key, lock->start);
+  if (requests_ != nullptr) requests_->OnLock(row.key, *lock);
 }
 
 void RowTracer::TraceVersion(const RowChangeView& row) {
@@ -154,6 +159,7 @@ void RowTracer::TraceVersion(const RowChangeView& row) {
   const Result<txn::CommitRecord> record = txn::DecodeCommit(*row.value);
   if (!record.ok()) return;
   Line(record->kind == txn::CommitKind::kRollback ? "rollback" : "commit", [&] { return describe(*record); });
+  if (requests_ != nullptr) requests_->OnRecord(parts->row_key, parts->at, *record);
   audit_.OnRecord(parts->row_key, parts->at, *record);
 }
 

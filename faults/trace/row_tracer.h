@@ -8,6 +8,7 @@
 #include "api/region.h"
 #include "faults/trace/answer_audit.h"
 #include "faults/trace/promise_ledger.h"
+#include "faults/trace/request_audit.h"
 #include "faults/trace/trace_writer.h"
 #include "faults/trace/version_audit.h"
 #include "raft/kv/command.h"
@@ -22,9 +23,15 @@ namespace orrery::faults {
 /// ("write-repeated") and a command whose outcome differs between replicas ("replica-divergence").
 class RowTracer {
  public:
-  /// The references outlive it. With an empty `write` it only checks, and builds no text.
-  RowTracer(TraceWriter write, ViolationSink report, VersionAudit& audit, AnswerAudit& answers, PromiseLedger& ledger)
-      : write_(std::move(write)), report_(std::move(report)), audit_(audit), answers_(answers), ledger_(ledger) {}
+  /// The references outlive it. With an empty `write` it only checks, and builds no text. `requests` may be null.
+  RowTracer(TraceWriter write, ViolationSink report, VersionAudit& audit, AnswerAudit& answers, PromiseLedger& ledger,
+            RequestAudit* requests = nullptr)
+      : write_(std::move(write)),
+        report_(std::move(report)),
+        audit_(audit),
+        answers_(answers),
+        ledger_(ledger),
+        requests_(requests) {}
 
   /// As StoreObserver::OnCommand. `region` is the newest state that any replica has applied.
   void OnCommand(const Region& region, LogPosition at, size_t place, ByteView bytes, StatusCode outcome);
@@ -45,6 +52,7 @@ class RowTracer {
   VersionAudit& audit_;
   AnswerAudit& answers_;
   PromiseLedger& ledger_;
+  RequestAudit* requests_;
   RegionId region_;  ///< Of the current command, like the next two.
   uint64_t version_ = 0;
   LogIndex index_;

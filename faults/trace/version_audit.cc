@@ -159,6 +159,7 @@ void VersionAudit::CheckFirstCommit(ByteView key, Timestamp start, Timestamp at)
   }
 }
 
+/// RequestAudit has compared the terms of the lock and of the record with the requests for them.
 void VersionAudit::CheckCommit(ByteView key, const KeyHistory& history, Timestamp at, const txn::CommitRecord& record) {
   const std::string subject = fmt::format("start_ts {} commits with commit_ts {}", record.start.value(), at.value());
   if (!outcomes_.contains({KeyspaceIdOf(key), record.start})) CheckFirstCommit(key, record.start, at);
@@ -282,6 +283,7 @@ void VersionAudit::OnCommandEnd() {
   for (const auto& [key, at] : std::exchange(removed_, {})) CheckCollection(key, at);
 }
 
+/// The point is one that a region has logged. StateChecker bounds those by the placement driver's safe point.
 void VersionAudit::CheckCollection(const Bytes& key, Timestamp at) {
   const KeyHistory& history = keys_.at(key);
   const txn::CommitRecord& record = history.versions.at(at).record;
