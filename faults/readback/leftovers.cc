@@ -129,6 +129,7 @@ std::optional<Leftover> FindStrayRow(const WrittenRows& rows, const std::vector<
   return FindRowIn(rows, before == nullptr ? ByteView() : before->end, "");
 }
 
+/// The simulated disk says what is stored, and RocksDB what it uses.
 std::optional<Leftover> FindOrphanedFiles(Engine& engine, sim::SimDisk& disk, const std::string& folder) {
   uint64_t stored_bytes = 0;
   for (const std::string& name : disk.List(folder).value_or({})) {

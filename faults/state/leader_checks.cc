@@ -24,7 +24,7 @@ uint64_t LeaseOf(const Inspection& at, const Peer& leader) {
 }
 
 /// For how many nanoseconds of the leader's clock the follower surely refuses its vote to others, however its own clock
-/// drifts within the allowance.
+/// drifts within the allowance. It follows from the follower's own timer and the settings, not from the lease.
 uint64_t VoteHoldOf(const Inspection& at, const Peer& leader, const Store& store, const Peer& follower) {
   const RegionOptions& own = follower.context_.options;
   const RegionOptions& leaders = leader.context_.options;

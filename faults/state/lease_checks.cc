@@ -18,6 +18,7 @@ uint64_t NanosUntil(Instant from, Instant to) {
 
 }  // namespace
 
+/// The bounds come from the simulator's clock and the replicated TTL, which the etcd workload compares with its grants.
 void EtcdLeaseWatch::Look(const Inspection& at) {
   const EtcdLeader& leader = at.layers.data.etcd_leader();
   if (leader.leads() && !WaitsIn(leader.loop_, "etcd requests")) return;

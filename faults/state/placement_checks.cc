@@ -49,6 +49,7 @@ void NoteDriverLog(StoreData& data, ClusterHistory::Logged& logged) {
   logged.access_revision = std::max(logged.access_revision, state.access().revision);
 }
 
+/// The leader's memory is bounded by the replicated limits, and by what all earlier leaders were seen to issue.
 void CheckPlacementDriver(const Inspection& at) {
   const PdLeader* const leader = at.layers.data.pd_leader();
   if (leader == nullptr || leader->leadership_ == nullptr) return;
@@ -86,6 +87,7 @@ void CheckRegionReports(const Inspection& at) {
   }
 }
 
+/// The index is rebuilt by the driver's own code, so this finds a missed update, but not a wrong way of counting.
 void CheckPlacementIndex(const Inspection& at) {
   const PdLeader* const leader = at.layers.data.pd_leader();
   if (leader == nullptr || leader->coordinator() == nullptr) return;

@@ -15,7 +15,8 @@
 namespace orrery::faults {
 namespace {
 
-/// It trails the time by the retention, in steps of half of that, and stops at holds.
+/// It trails the time by the retention, in steps of half of that, and stops at holds. The retention is the
+/// configured one, and the holds are as in CheckHolds.
 void CheckDriversSafePoint(const Inspection& at) {
   const std::optional<TxnDriver>& driver = at.layers.services.transactions_.driver_;
   const bool leads = driver && driver->parts_.leader.leads();
@@ -25,7 +26,7 @@ void CheckDriversSafePoint(const Inspection& at) {
     return;
   }
   const uint64_t reached_ms = at.cluster.logged.ReachedMs();
-  const auto retention_ms = static_cast<uint64_t>(driver->parts_.retention / milliseconds(1));
+  const auto retention_ms = static_cast<uint64_t>(at.layers.data.config().placement.versions_kept / milliseconds(1));
   uint64_t due_ms = reached_ms - std::min(reached_ms, retention_ms + retention_ms / 2);
   for (const auto& [name, hold] : driver->State().services()) {
     if (hold.expires_ms > reached_ms) due_ms = std::min(due_ms, PhysicalMs(hold.safe_point));
@@ -34,6 +35,7 @@ void CheckDriversSafePoint(const Inspection& at) {
                    at.process.driver_safe_point_lag);
 }
 
+/// The target is what the placement driver has logged.
 void CheckRegionsSafePoints(const Inspection& at) {
   for (auto& [region, known] : at.process.leaderships) {
     const std::shared_ptr<const txn::Led> led = known.led.lock();
@@ -45,7 +47,7 @@ void CheckRegionsSafePoints(const Inspection& at) {
 }
 
 /// A timer fires within the two seconds that the manual promises, whatever else cleanup has to do. Only other timers
-/// may keep it waiting.
+/// may keep it waiting. It takes the store's word for the timer's time, which CheckExpiries does not.
 void CheckTimers(const Inspection& at) {
   constexpr Duration kFiresWithin = seconds(2);
   for (const Cleaner& cleaner : at.layers.services.cleanup_.cleaners_) {
@@ -61,6 +63,7 @@ void CheckTimers(const Inspection& at) {
 }
 
 /// When the first Redis key or field expires that the logs still hold. It ignores the stores' notes and timers.
+/// The Redis workload compares the times in the records with its commands.
 uint64_t FirstExpiryMs(const VersionAudit& versions) {
   uint64_t first_ms = UINT64_MAX;
   const auto behind = versions.keys_.lower_bound(TxnRow(RedisDataSpan().end));
@@ -74,7 +77,10 @@ uint64_t FirstExpiryMs(const VersionAudit& versions) {
     const Bytes* const value = commit.value ? &*commit.value : versions.LongValue(key, commit.start);
     if (value == nullptr || RedisRecordPlace(parts->user_key) != parts->user_key) continue;
     const Result<RedisRecord> record = DecodeRedisRecord(RedisRecordHead(*value));
-    if (record.ok()) first_ms = std::min(first_ms, std::max(record->changes_ms(), PhysicalMs(newest->first)));
+    if (!record.ok()) continue;
+    const uint64_t key_ms = record->expires_ms == 0 ? UINT64_MAX : record->expires_ms;
+    const uint64_t field_ms = record->expiring == 0 ? UINT64_MAX : NumberOf(record->first_field);
+    first_ms = std::min(first_ms, std::max(std::min(key_ms, field_ms), PhysicalMs(newest->first)));
   }
   return first_ms;
 }

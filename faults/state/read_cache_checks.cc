@@ -18,6 +18,7 @@ uint64_t DigestOfCachedRow(const Bytes* value) {
   return value == nullptr ? 0 : Hash64(*value) | 1;
 }
 
+/// The expected row comes from the simulator's copy of all versions.
 void CheckCachedRow(const Inspection& at, Timestamp snapshot, const Bytes& key, const std::optional<Bytes>& cached) {
   const VersionAudit& versions = at.ledger->versions_;
   const Bytes row_key = RowKey(KeyMode::kTransactional, Keyspace(), key);

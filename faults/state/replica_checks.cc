@@ -31,7 +31,8 @@ void CheckDigest(const Inspection& at, const Peer& peer) {
   at.rules.Recovered(peer.applied(), Hash64(state, 0));
 }
 
-/// The safe point passes no hold before that has expired.
+/// The safe point passes no hold before that has expired. The terms are those of the replicated record, which the
+/// workload `safe_points` compares with its requests and their acknowledgements.
 void CheckHolds(const Inspection& at, const PdState& state) {
   if (!at.cluster.first_safe_point) at.cluster.first_safe_point = state.gc_safe_point();
   const uint64_t reached_ms = ClusterHistory::Logged{.timestamps_below_ms = state.timestamps_below_ms()}.ReachedMs();
@@ -112,7 +113,8 @@ void CheckErasures(const Inspection& at, const Peer& peer, const DataMachine& ma
   at.rules.Monotonic(kItem, rest, peer.region().end, {PositionOf(peer), safe.value()}, marks);
 }
 
-/// A region that has got keys by a split or a merge recognises repeats of the last writes to them.
+/// A region that has got keys by a split or a merge recognises repeats of the last writes to them. The ledger has
+/// those from the logs.
 void CheckRememberedWrites(const Inspection& at, const Peer& peer, const WriteMemory& memory) {
   const Region& region = peer.region();
   uint64_t& compared = at.cluster.compared_versions[region.id];
@@ -139,6 +141,7 @@ void CheckFences(const Inspection& at, const Peer& peer) {
   }
 }
 
+/// Each value is bounded by its own earlier values, and by the placement driver's log.
 void CheckDataState(const Inspection& at, const Peer& peer) {
   const auto& machine = peer.machine_as<DataMachine>();
   const auto never_falls = [&](const char* item, uint64_t value) {

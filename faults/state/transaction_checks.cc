@@ -14,7 +14,7 @@ namespace orrery::faults {
 namespace {
 
 /// A leader may choose commit timestamps only above all reads that its predecessors can have answered. False while the
-/// leadership lasts and does not rely on that yet.
+/// leadership lasts and does not rely on that yet. The bound is the driver's next timestamp when it began.
 bool CheckEarlierReads(const Inspection& at, RegionId region, const ProcessHistory::Leadership& known) {
   const std::shared_ptr<const txn::Led> led = known.led.lock();
   if (led == nullptr || led->leadership == nullptr) return true;
@@ -37,7 +37,8 @@ void CheckLearnedReads(const Inspection& at) {
   at.rules.Held("unlearned-leaderships", at.process.learning.size(), learns ? 1 : 0);
 }
 
-/// What the store's answers have promised about timestamps.
+/// What the store's answers have promised about timestamps. The ledger has the bounds from requests and answers, and
+/// IssuedBelow from the placement driver.
 void CheckTimestamps(const Inspection& at, const txn::Leaders& leaders) {
   const uint64_t largest = leaders.lock_table_.largest_read().value();
   at.rules.Monotonic("largest-read", largest, at.process.largest_read);
@@ -50,7 +51,7 @@ void CheckTimestamps(const Inspection& at, const txn::Leaders& leaders) {
   if (at.ledger != nullptr) is_visible("acknowledged-commit", at.ledger->newest_commit());
 }
 
-/// Judges the parts of `marks` that have risen since they were `judged`.
+/// Judges the parts of `marks` that have risen since they were `judged`, by the locks and safe points in the ledger.
 void CheckMarks(const Inspection& at, const char* item, const KeyRangeMap<Timestamp>& marks,
                 KeyRangeMap<Timestamp>& judged) {
   if (marks.ranges_ == judged.ranges_) return;
