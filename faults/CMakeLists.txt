@@ -30,7 +30,7 @@ orrery_library(orrery_faults
     cluster/client_host.cc cluster/operation_feed.cc cluster/region_budget.cc cluster/region_tap.cc cluster/sim_cluster.cc
     cluster/sim_cluster_access.cc cluster/sim_cluster_compare.cc cluster/sim_cluster_damage.cc cluster/sim_cluster_placement.cc
     cluster/sim_cluster_progress.cc cluster/steady_writer.cc cluster/stream_tap.cc
-    inject/disk_crashes.cc
+    inject/disk_crashes.cc inject/job_stalls.cc
     inject/anchor_watch.cc inject/fault_executor.cc inject/fault_executor_network.cc inject/fault_executor_node.cc
     inject/fault_replay.cc inject/fault_resolver.cc inject/garbage.cc inject/low_memory.cc inject/message_filters.cc
     inject/failing_calls.cc inject/nemesis.cc inject/port_stranger.cc inject/region_operator.cc inject/short_timeouts.cc
@@ -45,7 +45,7 @@ orrery_library(orrery_faults
     recovery/write_ledger.cc
     run/client_setup.cc run/determinism.cc run/findings.cc
     run/recording.cc run/replay_verdict.cc run/signature.cc run/simulation.cc run/simulation_report.cc
-    run/cost_meter.cc run/final_drain.cc run/rest_check.cc cluster/sim_observer.cc scenario/run_plan.cc
+    run/cost_meter.cc run/final_drain.cc run/final_scan.cc run/rest_check.cc cluster/sim_observer.cc scenario/run_plan.cc
   LIBRARIES orrery_tikv_network orrery_capsule orrery_oracles orrery_process orrery_recovery orrery_server orrery_sim orrery_tracer
     nlohmann_json::nlohmann_json)
 orrery_test(orrery_faults_test

@@ -15,6 +15,18 @@ std::optional<OperationEntry> DrawnFeed::Next(Duration now) {
   return entry;
 }
 
+std::optional<Duration> RetiringFeed::DrawEnd(Random random, Duration safety) {
+  constexpr double kRetiredShare = 0.7;
+  if (!random.Chance(kRetiredShare)) return std::nullopt;
+  return Duration(random.Between(safety.count() / 8, safety.count() / 2));
+}
+
+std::optional<OperationEntry> RetiringFeed::Next(Duration now) {
+  if (now < end_) return inner_->Next(now);
+  ORRERY_PROBE(probes_, "faults.cold.client_retired");
+  return std::nullopt;
+}
+
 ListedFeed::ListedFeed(const CapsuleWorkload& workload, uint32_t client) {
   const auto by_client = [](const OperationEntry& entry, uint32_t wanted) { return entry.client < wanted; };
   const auto& all = workload.operations;

@@ -1,10 +1,12 @@
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <span>
 
 #include "faults/capsule/capsule.h"
 #include "faults/scenario/scenario.h"
+#include "runtime/base/probe.h"
 #include "runtime/base/random.h"
 #include "workloads/workload.h"
 
@@ -36,6 +38,24 @@ class DrawnFeed final : public OperationFeed {
   Random random_;
   Duration safety_;
   uint64_t ordinal_ = 0;
+};
+
+/// Ends another feed early. The keys of its workload then go cold: no later write hides that background work was lost.
+class RetiringFeed final : public OperationFeed {
+ public:
+  /// When the clients of one workload retire, in a run with the feature kRetiresWorkloads. Nothing if they go on.
+  static std::optional<Duration> DrawEnd(Random random, Duration safety);
+
+  /// `probes` outlives the feed.
+  RetiringFeed(std::unique_ptr<OperationFeed> inner, Duration end, Probes& probes)
+      : inner_(std::move(inner)), end_(end), probes_(probes) {}
+
+  std::optional<OperationEntry> Next(Duration now) override;
+
+ private:
+  std::unique_ptr<OperationFeed> inner_;
+  Duration end_;
+  Probes& probes_;
 };
 
 /// Hands out the operations that a capsule lists for a client, in their order.

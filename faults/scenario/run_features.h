@@ -11,6 +11,9 @@ namespace orrery::faults {
 inline constexpr std::string_view kCrashesInStart = "faults.crashes.in_start";
 inline constexpr std::string_view kCrashesAtRareOperations = "faults.crashes.at_rare_operations";
 inline constexpr std::string_view kReadsBack = "faults.read_back";
+inline constexpr std::string_view kRetiresWorkloads = "faults.cold_workloads";
+inline constexpr std::string_view kStallsJobs = "faults.stalled_jobs";
+inline constexpr std::string_view kScansAtEnd = "faults.final_scan";
 
 inline bool HasFeature(const sim::Choices& choices, std::string_view feature) {
   const auto pinned = choices.options().buggify_sites.find(feature);
