@@ -191,6 +191,9 @@ void DrawFeatures(const Random& random, bool is_generated, RunPlan& plan) {
   if (plan.choices.calm[static_cast<size_t>(sim::ChoiceStream::kBuggify)] || plan.choices.buggify_active == 0) return;
   constexpr double kRareOperationsShare = 1.0 / 3;
   constexpr double kReadBackShare = 1.0 / 3;
+  constexpr double kColdWorkloadsShare = 0.15;
+  constexpr double kStalledJobsShare = 0.2;
+  constexpr double kFinalScanShare = 0.05;
   constexpr FaultKind kCrashKinds[] = {FaultKind::kKill,      FaultKind::kPowerLoss,    FaultKind::kPowerLossAll,
                                        FaultKind::kCrashLoop, FaultKind::kCrashInWrite, FaultKind::kCrashInSync,
                                        FaultKind::kZoneOutage};
@@ -202,6 +205,10 @@ void DrawFeatures(const Random& random, bool is_generated, RunPlan& plan) {
   draw(kCrashesInStart, 1);
   draw(kCrashesAtRareOperations, may_crash ? kRareOperationsShare : 0);
   draw(kReadsBack, kReadBackShare);
+  if (plan.loses_majority) return;  // Such a cluster is never healed.
+  draw(kRetiresWorkloads, kColdWorkloadsShare);
+  draw(kStallsJobs, kStalledJobsShare);
+  draw(kScansAtEnd, plan.choices.buggify_sites.contains(kRetiresWorkloads) ? 1 : kFinalScanShare);
 }
 
 /// Times so short that old versions go, and stores are given up, while faults last.
