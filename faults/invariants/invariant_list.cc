@@ -46,6 +46,7 @@ std::vector<InvariantRule> ReplicaRules() {
       {"merge-durable", "A merge takes effect only when every member's part in it is durable"},
       {"transaction-protocol", "Every lock, version and read fits the history of its transaction"},
       {"promise-kept", "An answer about a transaction agrees with the locks and records in the logs"},
+      {"unasked-change", "A row changes only as a request has asked, or because it has expired or is garbage"},
       {"write-repeated", "A raw write takes effect at most once"},
       {"late-request", "A store does not serve a request that has waited through a long pause"},
       {"state-derived", "A cache, an index or a count equals the result of computing it again"},
@@ -82,6 +83,7 @@ std::vector<InvariantRow> InvariantRows() {
         {"unexplained-exit", "A store exits only if a fault has given it a reason"},
         {"no-progress", "A healed cluster becomes whole, and its final reads succeed"},
         {"regions-unsettled", "In a healed cluster, regions cover all keys and have all their replicas"},
+        {"work-left", "In a healed cluster, no store keeps a row or a log entry that is due for removal"},
         {"no-rest", "Idle regions sleep, and drop their indexes of changes once no feed follows them"}}},
   };
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "faults/module/module_workload.h"
+#include "faults/scenario/run_features.h"
 #include "sim/trace.h"
 #include "workloads/access/access_workload.h"
 #include "workloads/admin/admin_workload.h"
@@ -54,10 +55,13 @@ void ForgetUnlistedStores(const ClusterShape& shape, const Workload& workload, A
 }
 
 std::unique_ptr<OperationFeed> MakeOperationFeed(const RunPlan& plan, const Workload& workload, size_t workload_index,
-                                                 uint32_t client, const Random& random) {
+                                                 uint32_t client, const Random& random, Probes& probes) {
   if (plan.capsule != nullptr) return std::make_unique<ListedFeed>(plan.capsule->workloads.at(workload_index), client);
-  return std::make_unique<DrawnFeed>(workload, plan.workloads[workload_index], client,
-                                     random.Split("workload").Split(workload_index).Split(client), plan.safety);
+  auto drawn = std::make_unique<DrawnFeed>(workload, plan.workloads[workload_index], client,
+                                           random.Split("workload").Split(workload_index).Split(client), plan.safety);
+  const auto end = RetiringFeed::DrawEnd(random.Split(kRetiresWorkloads).Split(workload_index), plan.safety);
+  if (!end || !HasFeature(sim::Choices(plan.choices), kRetiresWorkloads)) return drawn;
+  return std::make_unique<RetiringFeed>(std::move(drawn), *end, probes);
 }
 
 }  // namespace orrery::faults

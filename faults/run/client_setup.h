@@ -22,6 +22,6 @@ void ForgetUnlistedStores(const ClusterShape& shape, const Workload& workload, A
 
 /// The operations of one client: the capsule's, or drawn from the run's `random`. `plan` and `workload` outlive them.
 std::unique_ptr<OperationFeed> MakeOperationFeed(const RunPlan& plan, const Workload& workload, size_t workload_index,
-                                                 uint32_t client, const Random& random);
+                                                 uint32_t client, const Random& random, Probes& probes);
 
 }  // namespace orrery::faults

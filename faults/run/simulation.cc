@@ -15,6 +15,7 @@
 #include "faults/inject/disk_crashes.h"
 #include "faults/inject/fault_executor.h"
 #include "faults/inject/fault_replay.h"
+#include "faults/inject/job_stalls.h"
 #include "faults/inject/nemesis.h"
 #include "faults/invariants/clock_watch.h"
 #include "faults/invariants/liveness_watch.h"
@@ -27,6 +28,7 @@
 #include "faults/run/cost_meter.h"
 #include "faults/run/failure.h"
 #include "faults/run/final_drain.h"
+#include "faults/run/final_scan.h"
 #include "faults/run/findings.h"
 #include "faults/run/history_files.h"
 #include "faults/run/operation_text.h"
@@ -144,6 +146,7 @@ class Simulation {
     if (options_.external != nullptr) options_.external->Start(world_);
     nemesis_.Start();
     replay_.Start();
+    stalls_.Start();
     crashes_.Start(std::bind_front(&Simulation::TellWatches, this), std::bind_front(&SimCluster::EnsureUp, &cluster_));
     if (!Expect(RunSafetyPhase(), "safety") || Broken()) return;
     probes_during_faults_ = world_.ProbeHits();
@@ -160,6 +163,7 @@ class Simulation {
     stop_clients_ = true;
     if (plan_.safety_only) {
       if (Settle() && Finish()) Compare();
+      if (!failure_ && !Broken()) failure_ = ScanForDueWork(cluster_, [this] { return Broken(); });
       if (plan_.joins && !failure_ && !Broken()) {
         failure_ = joining_.emplace(cluster_, random_.Split("joining")).Run(plan_.liveness_limit);
       }
@@ -168,6 +172,7 @@ class Simulation {
     if (plan_.shape.clients > 0) writer_.Start();
     if (!Settle() || !KeepUp() || !Drain() || !Finish()) return;
     Compare();
+    if (!failure_ && !Broken()) failure_ = ScanForDueWork(cluster_, [this] { return Broken(); });
     if (!failure_ && !Broken() && HasServedFeeds()) failure_ = CheckRest(cluster_, [this] { return Broken(); });
   }
 
@@ -274,7 +279,7 @@ class Simulation {
     Workload& workload = *workloads_[workload_index];
     WorkloadClient client = ClientOf(node, client_index, random_.Split("client").Split(client_index));
     const std::string& name = client_names_.Of(self.number);
-    const auto feed = MakeOperationFeed(plan_, workload, workload_index, client_index, random_);
+    const auto feed = MakeOperationFeed(plan_, workload, workload_index, client_index, random_, world_.probes());
     if (workload.name() == RedisWorkload::kName) {
       watch_.Pin(self, [this, &redis = static_cast<RedisWorkload&>(workload), client_index] {
         std::vector<StoreId> stores;
@@ -536,6 +541,7 @@ class Simulation {
   DiskCrashes crashes_{world_};
   SimCluster cluster_;
   const ClusterTime& cluster_time_ = cluster_.invariants().Get<ClockWatch>().cluster_time();
+  JobStalls stalls_{cluster_};
   SimObserver observer_;
   FaultExecutor executor_;
   Nemesis nemesis_;
