@@ -112,7 +112,7 @@ void ClientRunner::RunClient(ClientHost& node, size_t workload_index, uint32_t i
                                                 .needs_every_store = NeedsEveryStore(workload.name()),
                                                 .state = &client,
                                                 .has_left = IsFromModule(workload)});
-  const auto feed = MakeOperationFeed(plan_, workload, workload_index, index, random_);
+  const auto feed = MakeOperationFeed(plan_, workload, workload_index, index, random_, cluster_.world().probes());
   Clock& clock = node.runtime().clock;
   const Instant began = clock.Now();
   while (!is_stopped_) {

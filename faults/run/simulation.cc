@@ -13,6 +13,7 @@
 #include "faults/inject/disk_crashes.h"
 #include "faults/inject/fault_executor.h"
 #include "faults/inject/fault_replay.h"
+#include "faults/inject/job_stalls.h"
 #include "faults/inject/nemesis.h"
 #include "faults/invariants/clock_watch.h"
 #include "faults/invariants/trouble_log.h"
@@ -23,6 +24,7 @@
 #include "faults/run/cost_meter.h"
 #include "faults/run/failure.h"
 #include "faults/run/final_drain.h"
+#include "faults/run/final_scan.h"
 #include "faults/run/findings.h"
 #include "faults/run/history_files.h"
 #include "faults/run/liveness_phases.h"
@@ -129,6 +131,7 @@ class Simulation {
     if (options_.external != nullptr) options_.external->Start(world_);
     nemesis_.Start();
     replay_.Start();
+    stalls_.Start();
     crashes_.Start(std::bind_front(&Invariants::OnFault, &cluster_.invariants()),
                    std::bind_front(&SimCluster::EnsureUp, &cluster_));
     if (!Expect(RunSafetyPhase(), "safety") || Broken()) return;
@@ -143,6 +146,7 @@ class Simulation {
     if (!Progressed(phases_.RunFrozen(random_.Split("frozen")), "frozen", "the phase ended early") || Broken()) return;
     if (plan_.safety_only) {
       if (Settle() && Finish()) Compare();
+      if (!failure_ && !Broken()) failure_ = ScanForDueWork(cluster_, [this] { return Broken(); });
       if (plan_.joins && !failure_ && !Broken()) {
         failure_ = joining_.emplace(cluster_, random_.Split("joining")).Run(plan_.liveness_limit);
       }
@@ -151,6 +155,7 @@ class Simulation {
     if (plan_.shape.clients > 0) writer_.Start();
     if (!Settle() || !KeepUp() || !Drain() || !Finish()) return;
     Compare();
+    if (!failure_ && !Broken()) failure_ = ScanForDueWork(cluster_, [this] { return Broken(); });
     if (!failure_ && !Broken() && HasServedFeeds()) failure_ = CheckRest(cluster_, [this] { return Broken(); });
   }
 
@@ -440,6 +445,7 @@ class Simulation {
   sim::World world_;
   DiskCrashes crashes_{world_};
   SimCluster cluster_;
+  JobStalls stalls_{cluster_};
   ClientRunner clients_;
   const std::vector<std::unique_ptr<Workload>>& workloads_ = clients_.workloads();
   const OperationBound& bound_ = cluster_.invariants().Get<OperationBound>();

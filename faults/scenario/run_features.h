@@ -13,6 +13,9 @@ inline constexpr std::string_view kCrashesAtRareOperations = "faults.crashes.at_
 inline constexpr std::string_view kReadsBack = "faults.read_back";
 /// Operations have a long timeout from the start, so that those under way when the faults end are judged too.
 inline constexpr std::string_view kPatientClients = "faults.patient_clients";
+inline constexpr std::string_view kRetiresWorkloads = "faults.cold_workloads";
+inline constexpr std::string_view kStallsJobs = "faults.stalled_jobs";
+inline constexpr std::string_view kScansAtEnd = "faults.final_scan";
 
 inline bool HasFeature(const sim::Choices& choices, std::string_view feature) {
   const auto pinned = choices.options().buggify_sites.find(feature);

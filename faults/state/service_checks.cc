@@ -36,7 +36,8 @@ bool HasRawWrites(StoreData& data) {
   return std::ranges::any_of(all, writes) || std::ranges::any_of(all, repeats);
 }
 
-/// Returns how many requests and pins may keep writes paused.
+/// Returns how many requests and pins may keep writes paused. How long a pin lasts is not judged here: the backup
+/// workload compares what it reads through one with what was written.
 size_t CheckBackups(const Inspection& at) {
   const BackupService& backups = at.layers.services.backups_;
   const RawPins& pins = backups.pins_;
@@ -59,7 +60,8 @@ void CheckFeeds(const Inspection& at) {
   at.rules.HeldExactly("change-index-bytes", feeds->index_budget_->bytes, bytes);
 }
 
-/// Not even a restart forgets a revocation that the store has confirmed.
+/// Not even a restart forgets a revocation that the store has confirmed. The bound is what an earlier process had
+/// stored.
 void CheckPolicy(const Inspection& at) {
   const PolicyKeeper& policy = at.layers.data.policy();
   const uint64_t revision = policy.users() == nullptr ? 0 : policy.users()->snapshot().policy().revision();
