@@ -17,13 +17,15 @@ struct FrozenKind {
   std::string_view words;
 };
 
+constexpr std::string_view kFrozenDeaf = "faults.frozen.deaf";
 constexpr FrozenKind kFrozenKinds[] = {
     {"faults.frozen.down", FaultKind::kKill, "is down"},
     {"faults.frozen.paused", FaultKind::kPause, "is paused"},
     {"faults.frozen.slow", FaultKind::kSlowStore, "is slow"},
     {"faults.frozen.hung", FaultKind::kStuckDisk, "has a hanging disk"},
     {"faults.frozen.isolated", FaultKind::kPartitionIsolate, "is cut off"},
-    {"faults.frozen.one_way", FaultKind::kPartitionOneWay, "is cut off in one direction"},
+    {kFrozenDeaf, FaultKind::kPartitionOneWay, "receives nothing"},
+    {"faults.frozen.mute", FaultKind::kPartitionOneWay, "can send nothing"},
     {"faults.frozen.link", FaultKind::kClogPair, "is cut off from store"},
 };
 
@@ -58,7 +60,7 @@ void AddFrozenFault(SimCluster& cluster, const FrozenKind& kind, StoreId store, 
     for (const NodeId node : cluster.world().nodes()) {
       if (node != NodeIdOf(store) && !(spares_clients && IsClientNode(node))) fault.others.push_back(node);
     }
-    if (kind.kind == FaultKind::kPartitionOneWay && random.Chance(0.5)) std::swap(fault.targets, fault.others);
+    if (kind.feature == kFrozenDeaf) std::swap(fault.targets, fault.others);
   }
   frozen.words += fmt::format("{}store {} {}", frozen.words.empty() ? "" : " and ", store.value(), kind.words);
   frozen.outsiders.insert(store);

@@ -56,7 +56,7 @@ void OperationBound::OnBegin(Client& client, const Operation& operation) {
 
 void OperationBound::OnEnd(Client& client, bool has_failed) {
   const bool is_judged = IsJudged(client);
-  share_.Count(is_judged);
+  if (client.state != nullptr) share_.Count(is_judged);
   client.is_waiting = false;
   client.ended = world_.Now();
   client.failures = has_failed && is_judged ? client.failures + 1 : 0;

@@ -63,7 +63,7 @@ class OperationBound final : public Invariant {
   bool AreAllServed() const;
   /// Reports a violation if a client that is judged still waits, or has failed last.
   void RequireAllServed();
-  /// The operations that ended while they were judged, among all.
+  /// The operations of workloads that ended while they were judged, among all.
   const JudgedShare& share() const { return share_; }
 
   void AfterEvent() override;
