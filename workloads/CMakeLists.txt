@@ -4,7 +4,7 @@ include(redis/sources.cmake)
 
 orrery_library(orrery_workloads
   SOURCES batch_workload.cc cluster_time.cc counter_workload.cc expiries.cc judge.cc operation.cc outcome.cc range_deletions.cc recorder.cc
-          recording_workload.cc ${redis_workload_sources}
+          boundaries.cc recording_workload.cc refusals.cc ${redis_workload_sources}
           register_workload.cc set_workload.cc timestamp_workload.cc txn/bank_workload.cc
           txn/claim_workload.cc txn/index_workload.cc txn/isolation_workload.cc txn/on_call_workload.cc txn/package_row.cc
           txn/reread_workload.cc

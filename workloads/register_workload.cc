@@ -3,6 +3,7 @@
 #include <deque>
 
 #include "client/kv_client.h"
+#include "workloads/boundaries.h"
 #include "workloads/judge.h"
 #include "workloads/values.h"
 
@@ -19,7 +20,7 @@ uint64_t DrawDetail(OperationKind kind, Random random) {
   const uint64_t more = several ? 1 + random.Below(kMoreKeysMax) : 0;
   const bool expires = random.Below(5) == 0;
   const uint64_t ttl_s = expires ? 1 + random.Below(kTtlMaxS) : 0;
-  if (kind == OperationKind::kSwap) return ttl_s;
+  if (kind == OperationKind::kSwap) return expires ? Boundaries(random).NumberOr<uint64_t>(ttl_s, 1, kRawTtlMaxS) : 0;
   return kind == OperationKind::kPut ? 10 * more + ttl_s : more;
 }
 

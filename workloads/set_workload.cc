@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "client/kv_client.h"
+#include "workloads/boundaries.h"
 #include "workloads/check/laws.h"
 #include "workloads/judge.h"
 #include "workloads/values.h"
@@ -34,13 +35,15 @@ check::Value ElementOf(Recorder& recorder, const KeyValue& pair) {
 
 Operation SetWorkload::Draw(uint32_t, Random random) const {
   if (random.Below(kReadEvery) != 0) return Operation{.kind = OperationKind::kAdd};
-  return Operation{.kind = OperationKind::kReadAll, .detail = 1 + random.Below(kPageRowsMax)};
+  const uint64_t ordinary = 1 + random.Below(kPageRowsMax);
+  return Operation{.kind = OperationKind::kReadAll,
+                   .detail = Boundaries(random).NumberOr<uint64_t>(ordinary, kPageRowsMax, kScanPairsMax)};
 }
 
 void SetWorkload::Run(WorkloadClient& client, const Operation& operation) {
   if (operation.kind == OperationKind::kAdd) return Add(client, ValueNumber(client.index, operation.ordinal));
   ORRERY_ASSERT(operation.kind == OperationKind::kReadAll);
-  const auto page_rows = static_cast<uint32_t>(std::clamp<uint64_t>(operation.detail, 1, kPageRowsMax));
+  const auto page_rows = static_cast<uint32_t>(std::clamp<uint64_t>(operation.detail, 1, kScanPairsMax));
   ReadAll(client, page_rows, OperationDeadline(client))
       .IgnoreError();  // A read that failed says nothing about the set.
 }

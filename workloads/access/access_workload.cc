@@ -90,12 +90,14 @@ Status AccessWorkload::CheckFinalState(Step& step) {
   return AwaitFreshClusterPage(step);
 }
 
-AccessWorkload::Target AccessWorkload::DrawTarget(Step& step) {
+AccessWorkload::Target AccessWorkload::DrawTarget(Step& step, size_t longest) {
   constexpr TenantArea kAreas[] = {TenantArea::kOwn, TenantArea::kNeighbor, TenantArea::kShared, TenantArea::kDrop,
                                    TenantArea::kSecret};
   const TenantArea area = kAreas[step.draw.Below(std::size(kAreas))];
   const Bytes prefix = TenantPrefix(area, step.client.index);
-  return {.area = area, .prefix = prefix, .key = prefix + std::to_string(step.operation.key)};
+  Boundaries boundaries = step.boundaries();
+  const Bytes key = boundaries.IsDue() ? boundaries.Key(prefix, longest) : prefix + std::to_string(step.operation.key);
+  return {.area = area, .prefix = prefix, .key = key};
 }
 
 Status AccessWorkload::Verify(const Step& step, bool allowed, const Status& outcome, const std::string& what) {

@@ -67,7 +67,8 @@ class AccessWorkload final : public AdminWorkload {
     Bytes key;
   };
 
-  static Target DrawTarget(Step& step);
+  /// `longest` is the limit on the protocol's keys, in bytes.
+  static Target DrawTarget(Step& step, size_t longest);
   /// Compares an outcome with the grants. A rightful refusal is returned as explained.
   static Status Verify(const Step& step, bool allowed, const Status& outcome, const std::string& what);
   static Status CheckValue(ByteView key, ByteView value);

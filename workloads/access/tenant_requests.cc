@@ -12,6 +12,7 @@
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "workloads/access/access_workload.h"
+#include "workloads/redis/command_grammar.h"
 #include "workloads/redis/link.h"
 #include "workloads/requests/granted_areas.h"
 #include "workloads/txn/audited_commit.h"
@@ -29,7 +30,7 @@ Status AccessWorkload::Generate(Step& step) {
 }
 
 Status AccessWorkload::ReadRaw(Step& step) {
-  const Target target = DrawTarget(step);
+  const Target target = DrawTarget(step, kKeyBytesMax);
   KvClient& kv = step.client.kv;
   const auto verify = [&](const auto& result, const char* what) {
     return Verify(step, TenantMayRead(target.area), result.status(), what + (" of " + target.key));
@@ -38,7 +39,11 @@ Status AccessWorkload::ReadRaw(Step& step) {
   switch (step.draw.Below(5)) {
     case 0: return verify(kv.Get(target.key, step.deadline), "a raw get");
     case 1: return verify(kv.GetTtl(target.key, step.deadline), "a raw TTL read");
-    case 2: return verify(kv.Checksum(target.prefix, end, step.deadline), "a raw checksum");
+    case 2:
+      if (!step.boundaries().IsAbsent())
+        return verify(kv.Checksum(target.prefix, end, step.deadline), "a raw checksum");
+      return Verify(step, false, kv.Checksum(target.prefix, std::nullopt, step.deadline).status(),
+                    "a raw checksum without an end");
     case 3:
       return verify(kv.BatchGet({TenantPrefix(TenantArea::kOwn, step.client.index) + "0", target.key}, step.deadline),
                     "a raw batch get");
@@ -49,21 +54,25 @@ Status AccessWorkload::ReadRaw(Step& step) {
 }
 
 Status AccessWorkload::WriteRaw(Step& step) {
-  const Target target = DrawTarget(step);
+  const Target target = DrawTarget(step, kKeyBytesMax);
   KvClient& kv = step.client.kv;
   const uint64_t form = step.draw.Below(5);
+  Boundaries boundaries = step.boundaries();
+  const bool is_open = form == 3 && boundaries.IsAbsent();  // The range has no end, so it leaves every grant.
   // A compare-and-swap returns the old value.
-  const bool allowed = TenantMayWrite(target.area) && (form != 0 || TenantMayRead(target.area));
-  const Bytes value = allowed ? "permitted" : kForbiddenValue;
+  const bool allowed = TenantMayWrite(target.area) && (form != 0 || TenantMayRead(target.area)) && !is_open;
+  const Bytes value = !allowed ? kForbiddenValue : boundaries.IsDue() ? boundaries.Text(kKeyBytesMax) : "permitted";
+  const auto ttl_s = boundaries.NumberOr<uint64_t>(0, 0, kRawTtlMaxS);
+  const auto end = is_open ? std::nullopt : std::optional(SpanOfPrefix(target.prefix).end);
   const auto verify = [&](const Status& status, const char* what) {
     return Verify(step, allowed, status, what + (" of " + target.key));
   };
   switch (form) {
-    case 0: return verify(kv.CompareAndSwap(target.key, std::nullopt, value, step.deadline).status(), "a raw swap");
-    case 1: return verify(kv.Put(target.key, value, step.deadline), "a raw put");
+    case 0:
+      return verify(kv.CompareAndSwap(target.key, std::nullopt, value, step.deadline, ttl_s).status(), "a raw swap");
+    case 1: return verify(kv.Put(target.key, value, step.deadline, ttl_s), "a raw put");
     case 2: return verify(kv.Delete(target.key, step.deadline), "a raw delete");
-    case 3:
-      return verify(kv.DeleteRange(target.key, SpanOfPrefix(target.prefix).end, step.deadline), "a raw range delete");
+    case 3: return verify(kv.DeleteRange(target.key, end, step.deadline), "a raw range delete");
     default:
       return verify(
           kv.BatchPut({{TenantPrefix(TenantArea::kOwn, step.client.index) + "0", "permitted"}, {target.key, value}},
@@ -73,7 +82,7 @@ Status AccessWorkload::WriteRaw(Step& step) {
 }
 
 Status AccessWorkload::Transact(Step& step) {
-  const Target target = DrawTarget(step);
+  const Target target = DrawTarget(step, kKeyBytesMax);
   const bool writes = step.draw.Chance(0.6);
   const bool async_commit = step.draw.Chance(0.5);
   const TransactionOptions options{.async_commit = async_commit, .one_phase = step.draw.Chance(0.5)};
@@ -96,15 +105,20 @@ Status AccessWorkload::Transact(Step& step) {
 Status AccessWorkload::ScanAcrossAreas(Step& step) {
   const Bytes own = TenantPrefix(TenantArea::kOwn, step.client.index);
   const bool reverse = step.draw.Chance(0.5);
-  const Bytes begin = reverse ? kTenantKeysBegin : own;
-  const Bytes end = reverse ? SpanOfPrefix(own).end : kTenantKeysEnd;
+  Boundaries boundaries = step.boundaries();
+  const bool is_open = boundaries.IsAbsent();
+  const Bytes begin = !reverse ? own : is_open ? "" : kTenantKeysBegin;
+  std::optional<Bytes> end = reverse ? SpanOfPrefix(own).end : kTenantKeysEnd;
+  if (is_open && !reverse) end.reset();
+  const auto limit = boundaries.NumberOr<uint32_t>(kScanPairsMax, 1, kScanPairsMax);
   Result<std::vector<KeyValue>> pairs = std::vector<KeyValue>();
   if (step.draw.Chance(0.5)) {
     ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<Transaction> reader,
                             step.client.transactions->Begin({}, step.deadline));
-    pairs = reader->Scan({.begin = begin, .end = end, .reverse = reverse}, step.deadline);
+    pairs = reader->Scan({.begin = begin, .end = end, .limit = limit, .reverse = reverse}, step.deadline);
   } else {
-    Result<ScanResponse> page = step.client.kv.Scan({.start = begin, .end = end, .reverse = reverse}, step.deadline);
+    Result<ScanResponse> page =
+        step.client.kv.Scan({.start = begin, .end = end, .limit = limit, .reverse = reverse}, step.deadline);
     pairs = page.ok() ? Result<std::vector<KeyValue>>(std::move(page->pairs)) : page.status();
   }
   if (!pairs.ok()) return Verify(step, false, pairs.status(), "a scan across areas");
@@ -194,7 +208,7 @@ Status AccessWorkload::TryLease(Step& step) {
 
 Status AccessWorkload::AskRedis(Step& step) {
   const uint32_t tenant = step.client.index;
-  const Target target = DrawTarget(step);
+  const Target target = DrawTarget(step, kRedisKeyBytesMax);
   const Bytes own = TenantPrefix(TenantArea::kOwn, tenant);
   const bool reads = TenantMayRead(target.area);
   const bool writes = TenantMayWrite(target.area);
@@ -220,7 +234,7 @@ Status AccessWorkload::AskRedis(Step& step) {
   ORRERY_ASSIGN_OR_RETURN(RedisVisit visit, RedisVisit::Open(step.client.runtime, address, deadline));
   RedisLink link{.visit = std::move(visit)};
   ORRERY_ASSIGN_OR_RETURN(const std::vector<RedisAnswer> replies, link.Exchange(commands, deadline));
-  for (const RedisAnswer& reply : replies) ORRERY_RETURN_IF_ERROR(ClusterErrorIn(reply));
+  for (const RedisAnswer& reply : replies) ORRERY_RETURN_IF_ERROR(RedisRefusalIn(reply));
   const RedisAnswer& last = replies.back();
   if (!knows_password) {
     ORRERY_RETURN_IF_ERROR(

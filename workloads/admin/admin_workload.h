@@ -4,7 +4,9 @@
 #include <string>
 #include <utility>
 
+#include "runtime/runtime.h"
 #include "workloads/admin/cluster_observer.h"
+#include "workloads/boundaries.h"
 #include "workloads/txn/abort_audit.h"
 #include "workloads/workload.h"
 
@@ -33,6 +35,8 @@ class AdminWorkload : public Workload {
     Operation operation;
     Random draw;
     Deadline deadline;
+
+    Boundaries boundaries() { return Boundaries(draw, &client.runtime.probes); }
   };
 
   /// Suspends. kCorruption reports a violation; any other status is counted as WorkloadClient::OutcomeOf says.

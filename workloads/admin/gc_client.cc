@@ -12,6 +12,7 @@
 #include "runtime/runtime.h"
 #include "workloads/admin/admin_workload.h"
 #include "workloads/admin/pd_gateway.h"
+#include "workloads/boundaries.h"
 
 namespace orrery {
 
@@ -41,8 +42,9 @@ Result<Timestamp> GcClient::UpdateService(const std::string& service, Timestamp 
 Result<bool> GcClient::Hold(const std::string& service, Timestamp at, seconds ttl, bool may_be_late) {
   const uint64_t method = DrawMethod(may_be_late ? 2 : 3);
   if (method == 0) {
+    const auto ttl_s = static_cast<uint64_t>(ttl.count());
     const ServiceOrder order{
-        .service = service, .safe_point = at, .lifetime_ms = static_cast<uint64_t>(ttl / milliseconds(1))};
+        .service = service, .safe_point = at, .lifetime_ms = ttl_s > UINT64_MAX / 1000 ? UINT64_MAX : ttl_s * 1000};
     const Status status = CallNative(PdAdminMethod::kServiceSafePoint, EncodePd(order)).status();
     if (!status.ok() && status.code() != StatusCode::kConflict) return status;
     return status.ok();
@@ -62,11 +64,14 @@ Result<bool> GcClient::Hold(const std::string& service, Timestamp at, seconds tt
 
 Status GcClient::Release(const std::string& service) {
   const uint64_t method = DrawMethod(3);
+  Boundaries boundaries(draw_, &client_.runtime.probes);
+  const Timestamp ignored(boundaries.NumberOr<uint64_t>(0));
   if (method == 0) {
-    const ServiceOrder order{.service = service, .safe_point = {}, .lifetime_ms = 0};
+    const ServiceOrder order{.service = service, .safe_point = ignored, .lifetime_ms = 0};
     return CallNative(PdAdminMethod::kServiceSafePoint, EncodePd(order)).status();
   }
-  if (method == 1) return UpdateService(service, Timestamp(), seconds(0)).status();
+  if (method == 1)
+    return UpdateService(service, ignored, seconds(boundaries.NumberOr<int64_t>(0, INT64_MIN, 0))).status();
   pdpb::DeleteGCBarrierRequest request;
   request.set_barrier_id(service);
   return Call<pdpb::DeleteGCBarrierResponse>("/pdpb.PD/DeleteGCBarrier", request).status();

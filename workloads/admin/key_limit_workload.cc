@@ -81,7 +81,8 @@ Status KeyLimitWorkload::SetLimits(Step& step) {
     const uint64_t number = ValueNumber(step.client.index, step.operation.ordinal) * kLimitsAtOnce + i;
     const Bytes key = options().key_prefix + NumberedKey(kName, number);
     const KeyLimit row{.row_key = RowKey(KeyMode::kRaw, Keyspace(), key),
-                       .per_second = static_cast<uint32_t>(step.draw.Between(kRateMin, kRateMax))};
+                       .per_second = step.boundaries().NumberOr<uint32_t>(
+                           static_cast<uint32_t>(step.draw.Between(kRateMin, kRateMax)), 1)};
     rates_[row.row_key] = row.per_second;
     for (const auto& [id, store] : stores) {
       pending.push_back({.limit = limits.size(),
@@ -191,11 +192,14 @@ Status KeyLimitWorkload::Exceed(Step& step, Limit& limit) const {
   if (!burst.accepted.empty()) limit.newest = burst.accepted;
   limit.unanswered.insert(burst.unanswered.begin(), burst.unanswered.end());
   // Twice the rate allows for clock drift, and the second request for a restart, which forgets the last admission.
+  // A store admits the requests of a tenth of a second at once.
+  const Duration took = client.runtime.clock.Now() - began;
   const auto allowed =
-      static_cast<size_t>(2 + (client.runtime.clock.Now() - began) * 2 * limit.row.per_second / seconds(1));
-  ORRERY_RETURN_IF_ERROR(Require(burst.accepted.size() <= allowed || !limit.MustBeAt(leader, step.cluster),
-                                 "store " + ToString(leader) + " accepted " + std::to_string(burst.accepted.size()) +
-                                     " simultaneous writes of the limited key " + limit.key));
+      static_cast<size_t>(2 + __int128{took.count()} * 2 * limit.row.per_second / Duration(seconds(1)).count());
+  ORRERY_RETURN_IF_ERROR(
+      Require(burst.accepted.size() <= allowed + limit.row.per_second / 10 || !limit.MustBeAt(leader, step.cluster),
+              "store " + ToString(leader) + " accepted " + std::to_string(burst.accepted.size()) +
+                  " simultaneous writes of the limited key " + limit.key));
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, client.kv.Get(limit.key, step.deadline));
   ORRERY_RETURN_IF_ERROR(Require(value || limit.newest.empty(), "an accepted write of " + limit.key + " is lost"));
   if (value && step.cluster.Duplicates() == limit.duplicates) {

@@ -5,6 +5,7 @@
 #include <map>
 
 #include "api/keys/keys.h"
+#include "api/limits.h"
 #include "api/proto/pdpb.pb.h"
 #include "api/region_proto.h"
 #include "client/pd_client.h"
@@ -32,9 +33,10 @@ std::map<RegionId, Region> AppliedState(const ClusterObserver& cluster, const Re
   return {{region.id, *applied}};
 }
 
-/// A key at a region's border, right after it, or shortly before it.
+/// A key at a region's border, right after it, or shortly before it. Some are boundary values instead.
 Bytes DrawBorderKey(const ClusterObserver& cluster, Random& draw) {
   Bytes key = DrawRegion(cluster, draw).begin;
+  if (Boundaries boundaries(draw); boundaries.IsDue()) return boundaries.Text(kKeyBytesMax);
   const uint64_t side = draw.Below(3);
   if (side == 1) key.push_back('\0');
   if (side == 2 && !key.empty()) key.pop_back();
@@ -169,7 +171,7 @@ Status RoutingWorkload::GetByV1Key(Step& step, KeyMode mode) {
 Status RoutingWorkload::GetById(Lookup& lookup) {
   Step& step = lookup.step;
   pdpb::GetRegionByIDRequest request;
-  request.set_region_id(DrawRegion(step.cluster, step.draw).id.value());
+  request.set_region_id(step.boundaries().NumberOr<uint64_t>(DrawRegion(step.cluster, step.draw).id.value()));
   ORRERY_ASSIGN_OR_RETURN(const auto response,
                           CallPd<pdpb::GetRegionResponse>(*step.client.pd_gateway, "/pdpb.PD/GetRegionByID", request,
                                                           step.deadline, &lookup.member));
@@ -184,7 +186,7 @@ Status RoutingWorkload::Query(Lookup& lookup) {
   pdpb::QueryRegionRequest request;
   request.add_keys(DrawBorderKey(step.cluster, step.draw));
   request.add_prev_keys(DrawBorderKey(step.cluster, step.draw));
-  request.add_ids(DrawRegion(step.cluster, step.draw).id.value());
+  request.add_ids(step.boundaries().NumberOr<uint64_t>(DrawRegion(step.cluster, step.draw).id.value()));
   ORRERY_ASSIGN_OR_RETURN(const auto response,
                           CallPd<pdpb::QueryRegionResponse>(*step.client.pd_gateway, "/pdpb.PD/QueryRegion", request,
                                                             step.deadline, &lookup.member));
@@ -211,7 +213,7 @@ Status RoutingWorkload::Scan(Lookup& lookup) {
   pdpb::ScanRegionsRequest request;
   request.set_start_key(range.start_key());
   request.set_end_key(range.end_key());
-  request.set_limit(static_cast<int32_t>(step.draw.Below(4)));
+  request.set_limit(step.boundaries().NumberOr<int32_t>(static_cast<int32_t>(step.draw.Below(4)), 0));
   ORRERY_ASSIGN_OR_RETURN(const auto response,
                           CallPd<pdpb::ScanRegionsResponse>(*step.client.pd_gateway, "/pdpb.PD/ScanRegions", request,
                                                             step.deadline, &lookup.member));

@@ -19,7 +19,9 @@ namespace {
 constexpr OperationKind kSafePointMix[] = {OperationKind::kPut,     OperationKind::kPut,    OperationKind::kPut,
                                            OperationKind::kRecall,  OperationKind::kRecall, OperationKind::kInspect,
                                            OperationKind::kInspect, OperationKind::kHold,   OperationKind::kAdvance};
-constexpr seconds kHoldTtls[] = {seconds(5), seconds(8), seconds(12)};
+constexpr int64_t kHoldTtlMaxS = 12;
+/// Outlasts any run.
+constexpr int64_t kLastingHoldS = 1'000'000;
 constexpr Duration kHoldDurationMax = seconds(12);
 /// Holds that ask for the past, which the safe point may have passed.
 constexpr double kLateHoldShare = 0.25;
@@ -48,6 +50,7 @@ Status SafePointWorkload::Perform(Step& step) {
       return Write(protocol, step, SharedKeys(step, 1 + step.draw.Below(3)));
     }
     case OperationKind::kHold:
+      if (step.boundaries().IsDue()) return HoldFuture(step);
       if (!hold) return Acquire(step);
       return step.client.runtime.clock.Now() < hold->drop_at ? Renew(step, *hold) : Drop(step);
     case OperationKind::kRecall: return hold ? ReadHeld(step, *hold) : Acquire(step);
@@ -60,7 +63,7 @@ Status SafePointWorkload::Acquire(Step& step) {
   ORRERY_ASSIGN_OR_RETURN(const Timestamp now, step.client.pd->GetTimestamp(step.deadline));
   const bool late = step.draw.Chance(kLateHoldShare);
   const Duration age(step.draw.Between(0, 2 * step.client.retention.count()));
-  const seconds ttl = kHoldTtls[step.draw.Below(std::size(kHoldTtls))];
+  const seconds ttl(step.boundaries().NumberOr<int64_t>(step.draw.Between(5, kHoldTtlMaxS), 1, kHoldTtlMaxS));
   // Each hold has a name of its own, so a late copy of a request cannot affect the next one.
   Hold hold{.service = ServicePrefix() + std::to_string(step.number()),
             .at = late ? TimestampBefore(now, age) : now,
@@ -88,6 +91,21 @@ Status SafePointWorkload::Acquire(Step& step) {
       hold.at >= passed, "a hold at " + ToString(hold.at) + " was accepted behind the safe point " + ToString(passed)));
   holds_[step.client.index] = std::move(hold);
   return Status::Ok();
+}
+
+Status SafePointWorkload::HoldFuture(Step& step) {
+  const std::string service = ServicePrefix() + std::to_string(step.number());
+  const Timestamp at(step.boundaries().Number<uint64_t>(kUnissuedTimestamp));
+  const seconds ttl(step.boundaries().Number<int64_t>(kLastingHoldS));
+  GcClient gc(step.client, step.draw, step.deadline);
+  asked_[service] = at;
+  ORRERY_ASSIGN_OR_RETURN(const bool held, gc.Hold(service, at, ttl, false));
+  ORRERY_ASSIGN_OR_RETURN(const GcClient::State state, gc.Read());
+  ORRERY_RETURN_IF_ERROR(
+      Require(held && (!state.holds || state.holds->contains(service)),
+              fmt::format("a hold at {} for {} s was refused or is not listed", at.value(), ttl.count())));
+  if (state.holds) ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.boundary_checked");
+  return gc.Release(service);
 }
 
 Status SafePointWorkload::Renew(Step& step, Hold& hold) {

@@ -56,6 +56,8 @@ class SafePointWorkload final : public LedgerWorkload {
 
   // These suspend.
   Status Acquire(Step& step);
+  /// Holds a timestamp that is never reached. That keeps no version, so the TTL may be as long as any.
+  Status HoldFuture(Step& step);
   Status Renew(Step& step, Hold& hold);
   Status Drop(Step& step);
   Status ReadHeld(Step& step, const Hold& hold);

@@ -6,6 +6,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/runtime.h"
 #include "workloads/admin/cluster_observer.h"
+#include "workloads/refusals.h"
 
 namespace orrery {
 namespace {
@@ -15,6 +16,7 @@ constexpr OperationKind kSettingsReaderMix[] = {OperationKind::kInspect};
 /// Above both defaults, and within both ranges.
 constexpr uint64_t kFirstSettingValue = 17;
 constexpr uint64_t kSettingValues = 980;
+constexpr int64_t kSettingMax = 1000;
 
 }  // namespace
 
@@ -32,7 +34,21 @@ Status SettingsWorkload::CheckFinalState(Step& step) {
   return is_unfinalized ? Status::Ok() : read;
 }
 
+/// Read finds either value if any of it takes effect.
+Status SettingsWorkload::SendInvalid(Step& step) {
+  Boundaries boundaries = step.boundaries();
+  const std::string value = std::to_string(step.draw.Chance(0.5) ? boundaries.Number<int64_t>(INT64_MIN, 0)
+                                                                 : boundaries.Number<int64_t>(kSettingMax + 1));
+  const ClusterSettings change = {{"leader_moves", value}, {"moves_per_store", std::to_string(kSettingMax)}};
+  const Status status = ChangeSettings(*step.client.pd, change, step.deadline).status();
+  ORRERY_RETURN_IF_ERROR(NativeRefusalIn(step.client, status));
+  ORRERY_PROBE(step.client.runtime.probes, "workload.settings.boundary_checked");
+  return Require(status.code() == StatusCode::kInvalidArgument,
+                 "leader_moves = " + value + " has the answer " + status.ToString());
+}
+
 Status SettingsWorkload::Change(Step& step) {
+  if (step.boundaries().IsDue()) return SendInvalid(step);
   const std::string value = std::to_string(kFirstSettingValue + step.operation.ordinal % kSettingValues);
   sent_.push_back(value);
   const LateCopies copies(step.client);

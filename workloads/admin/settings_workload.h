@@ -31,6 +31,7 @@ class SettingsWorkload final : public AdminWorkload {
   // These suspend.
   Status Read(Step& step);
   Status Change(Step& step);
+  static Status SendInvalid(Step& step);
 
   std::vector<std::string> sent_;        ///< In order.
   size_t acknowledged_ = 0;              ///< Of these, so many have been overwritten or taken effect.

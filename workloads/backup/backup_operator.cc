@@ -12,7 +12,9 @@
 #include "workloads/admin/undisturbed.h"
 #include "workloads/backup/backup_workload.h"
 #include "workloads/backup/job_hold.h"
+#include "workloads/backup/job_sizes.h"
 #include "workloads/backup/prefix_scope.h"
+#include "workloads/refusals.h"
 #include "workloads/values.h"
 
 // The operator's cycle: back up, compare the backup with the history, restore it, compare the restore with the backup.
@@ -27,7 +29,6 @@ constexpr double kAbortShare = 0.3;
 /// Short, so that interrupted backups also find their state gone.
 constexpr std::array<Duration, 2> kBackupHolds = {seconds(1), seconds(4)};
 constexpr Duration kHoldsPatience = milliseconds(200);
-constexpr std::array<uint64_t, 3> kRowsPerRequest = {1, 2, 8};
 
 }  // namespace
 
@@ -42,9 +43,7 @@ Status BackupWorkload::Operate(Step& step, bool is_disturbed) {
   const size_t row_bytes = options().value_bytes + 32;
   uint64_t steps_left = is_disturbed && step.draw.Chance(kInterruptShare) ? 1 + step.draw.Below(12) : UINT64_MAX;
   backup::JobOptions job;
-  job.concurrency = static_cast<uint32_t>(1 + step.draw.Below(3));
-  job.segment_bytes = 5 * row_bytes;
-  job.request_bytes = row_bytes * kRowsPerRequest.at(step.draw.Below(kRowsPerRequest.size()));
+  DrawJobSizes(step.draw, client.runtime.probes, row_bytes, 8, job);
   // Slow jobs meet more faults.
   if (is_disturbed && step.draw.Chance(0.5)) job.bytes_per_second = 40 * row_bytes;
   bool was_interrupted = false;
@@ -69,8 +68,8 @@ Status BackupWorkload::Operate(Step& step, bool is_disturbed) {
   if (MemoryObjectStore::IsInjected(status)) return client.Skip("the object store was made to fail");
   const OperationOutcome::Kind outcome = client.OutcomeOf(status).kind();
   if (outcome == OperationOutcome::Kind::kRefused || outcome == OperationOutcome::Kind::kSkipped) return status;
-  if (IsRetryable(code) || code == StatusCode::kUnknownOutcome) return DeadlinePassed(status);
-  if (status.ok() || code == StatusCode::kVersionMismatch) return status;
+  ORRERY_RETURN_IF_ERROR(NativeRefusalIn(client, status));
+  if (status.ok()) return status;
   return Violation("a backup or restore failed permanently: " + status.ToString());
 }
 
@@ -175,13 +174,14 @@ Status BackupWorkload::Examine(const backup::Manifest& manifest, Timestamp earli
 Status BackupWorkload::RestoreTarget(Step& step, backup::Cluster& cluster, const backup::JobOptions& job) {
   Target& target = *restoring_;
   const bool verifies = step.draw.Chance(0.2);
-  const backup::RestoreOptions restore{.job = job,
-                                       .source = target.manifest.id,
-                                       .target = ScopeIn(target.keyspace),
-                                       .only = Keyspace(),
-                                       .into = target.keyspace,
-                                       .verify_first = verifies,
-                                       .region_bytes = job.segment_bytes * (step.draw.Chance(0.25) ? 3 : 1000)};
+  const backup::RestoreOptions restore{
+      .job = job,
+      .source = target.manifest.id,
+      .target = ScopeIn(target.keyspace),
+      .only = Keyspace(),
+      .into = target.keyspace,
+      .verify_first = verifies,
+      .region_bytes = 5 * (options().value_bytes + 32) * (step.draw.Chance(0.25) ? 3 : 1000)};
   const bool was_occupied = target.is_intruded && !target.may_be_restored;
   const bool was_tried = std::exchange(target.may_be_restored, true);
   const Status restored = backup::Restore(cluster, repository_, target.manifest, restore).status();

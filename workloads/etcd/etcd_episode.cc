@@ -15,6 +15,10 @@ namespace orrery {
 namespace {
 
 constexpr int kEtcdEpisodeRequests = 10;
+constexpr int kLongEtcdEpisodeRequests = 30;
+constexpr size_t kLongEtcdKeyBytes = 300;
+/// Restores skip revisions, but never so many.
+constexpr int64_t kFutureRevision = int64_t{1} << 59;
 /// Outlasts any episode.
 constexpr int64_t kLastingLeaseSeconds = 3600;
 constexpr uint64_t kLongestLeaseSeconds = 9'000'000'000;
@@ -67,23 +71,29 @@ int64_t EtcdEpisode::NewLeaseId() {
   const auto rare = rare_ids_.begin() + static_cast<ptrdiff_t>(random_.Below(rare_ids_.size()));
   const int64_t id = *rare;
   rare_ids_.erase(rare);
-  return id;
+  return id == 0 ? NewLeaseId() : id;  // Zero names no lease.
 }
 
 void EtcdEpisode::Fill(google::protobuf::Message& request) {
   const Bytes open(1, '\0');
-  const std::vector<Bytes> keys = {prefix_ + "a", prefix_ + "a" + '\0', prefix_ + "\xff"};
+  std::vector<Bytes> keys = {prefix_ + "a", prefix_ + "a" + '\0', prefix_ + "\xff"};
+  if (is_long_) keys.resize(1);
+  std::vector<Bytes> boundary_keys = Boundaries::Keys(prefix_, prefix_.size() + kLongEtcdKeyBytes);
+  boundary_keys.emplace_back();
+  std::vector<Bytes> boundary_ends = Boundaries::Bounds(prefix_, prefix_.size() + kLongEtcdKeyBytes, true);
+  boundary_ends.insert(boundary_ends.end(), {open, open, open, prefix_});
+  const uint64_t ttl = Boundaries(random_).Number<uint64_t>(0, UINT64_MAX, kLongestLeaseSeconds);
   const std::vector<uint64_t> seldom = {0, 0, 0, 0, 0, 0, 0, 1};
   const auto revision = [this] { return static_cast<uint64_t>(DrawOneOf(random_, revisions_)); };
   const std::vector<uint64_t> revisions = {0, revision(), revision(), revision() + 1};
   const std::vector<uint64_t> filters = {0, 0, 0, 0, 0, revision()};
   RequestVocabulary vocabulary{
       .keys = keys,
-      .boundary_keys = {"", prefix_, prefix_ + Bytes(300, 'k')},
+      .boundary_keys = boundary_keys,
       .begin = prefix_,
       .end = end_,
       .boundary_begins = {prefix_},
-      .boundary_ends = {open, open, prefix_, prefix_ + '\0', keys.back() + '\xff'},
+      .boundary_ends = boundary_ends,
       .timestamps = {1, 2, 3, 4},
       .numbers = {{"compare", {0, 1, 1, 2}},
                   {"success", {0, 1, 2, 2}},
@@ -102,11 +112,12 @@ void EtcdEpisode::Fill(google::protobuf::Message& request) {
                   {"ignore_lease", seldom},
                   {"lease", {0, 0, static_cast<uint64_t>(ids_[0])}},
                   {"ID", {1, 1, 1, 2, 0}},
-                  {"TTL",
-                   {kLastingLeaseSeconds, kLastingLeaseSeconds, kLongestLeaseSeconds, kLongestLeaseSeconds + 1, 1}}},
+                  {"TTL", {kLastingLeaseSeconds, ttl}}},
       .texts = {{"key", keys}, {"range_end", {"", "", end_, end_, keys.back(), open}}, {"value", {"", "x", "y", open}}},
-      .boundary_numbers = {0, 1, UINT64_MAX, INT64_MAX, uint64_t{1} << 63}};
-  RequestGenerator(random_.Split(random_.NextU64()), std::move(vocabulary)).Fill(request);
+      .boundary_numbers = Boundaries::Numbers<uint64_t>()};
+  RequestGenerator generator(random_.Split(random_.NextU64()), std::move(vocabulary));
+  generator.Fill(request);
+  if (generator.has_boundary()) ORRERY_PROBE_IF(access_.probes, "workload.etcd.boundary_sent");
   ForEachMutableMessage(request, [this](google::protobuf::Message& part) { Confine(part); });
 }
 
@@ -122,7 +133,8 @@ void EtcdEpisode::Confine(google::protobuf::Message& part) {
   if (auto* const range = dynamic_cast<etcdserverpb::RangeRequest*>(&part)) {
     range->clear_serializable();  // Such a read may be stale.
     const int64_t at = range->revision();
-    if (at > 1 && at != INT64_MAX && std::ranges::count(revisions_, at) == 0) range->set_revision(revisions_.front());
+    if (at > 1 && at < kFutureRevision && std::ranges::count(revisions_, at) == 0)
+      range->set_revision(revisions_.front());
   } else if (auto* const put = dynamic_cast<etcdserverpb::PutRequest*>(&part)) {
     put->set_lease(own_lease(put->lease()));
     if (put->ignore_value() && random_.Chance(0.8)) put->clear_value();
@@ -193,7 +205,7 @@ Status EtcdEpisode::Exchange(const char* method, const Request& request) {
   const std::string refusal(revision.status().message());
   log_ += fmt::format("\n  {} {{{}}}\n    -> {}", method, request.ShortDebugString().substr(0, kLoggedEtcdRequestBytes),
                       revision.ok() ? fmt::format("{{{}}} at {}", seen.ShortDebugString(), *revision) : refusal);
-  if (revision.code() == StatusCode::kConflict && refusal.find("cluster version") == std::string::npos) {
+  if (revision.code() == StatusCode::kConflict) {
     const int64_t oldest = OldestEtcdRead(request);
     if (oldest != 0 && access_.may_lack(oldest)) forecast.refusals.insert(EtcdModel::kCompacted);
     const auto fits = [&refusal](const std::string& words) { return refusal.find(words) != std::string::npos; };
@@ -238,7 +250,8 @@ Status EtcdEpisode::Run(Instant last_start) {
   ORRERY_ASSIGN_OR_RETURN(model_.revision, access_.read(0));
   revisions_ = {model_.revision};
   Status status = Generate<etcdserverpb::LeaseGrantRequest>("Lease/LeaseGrant");
-  for (int i = 0; i < kEtcdEpisodeRequests && status.ok() && access_.now() < last_start; ++i) status = SendDrawn();
+  const int requests = is_long_ ? kLongEtcdEpisodeRequests : kEtcdEpisodeRequests;
+  for (int i = 0; i < requests && status.ok() && access_.now() < last_start; ++i) status = SendDrawn();
   while (status.ok() && !model_.leases.empty()) {
     etcdserverpb::LeaseRevokeRequest revoke;
     revoke.set_id(model_.leases.begin()->first);

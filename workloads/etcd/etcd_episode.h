@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "runtime/base/probe.h"
 #include "runtime/base/random.h"
 #include "runtime/base/time.h"
 #include "workloads/etcd/etcd_model.h"
@@ -28,6 +29,7 @@ class EtcdEpisode {
     /// Whether a read at that revision may be refused as compacted.
     std::function<bool(int64_t revision)> may_lack;
     std::function<Instant()> now;
+    Probes* probes = nullptr;
   };
 
   /// `prefix` is that of its keys; it ends with a slash, and contains EtcdLedger::kGenerated. Each of `rare_ids` names
@@ -68,6 +70,7 @@ class EtcdEpisode {
   const Bytes end_;
   std::vector<int64_t>& rare_ids_;
   Random random_;
+  const bool is_long_ = random_.Chance(0.25);  ///< It has more requests, and nearly all name one key.
   Instant began_;
   EtcdModel model_;                 ///< After the last request.
   std::vector<int64_t> revisions_;  ///< At which the ledger knows the episode's keys.

@@ -16,6 +16,7 @@
 #include "runtime/runtime.h"
 #include "workloads/admin/pd_gateway.h"
 #include "workloads/etcd/etcd_episode.h"
+#include "workloads/refusals.h"
 
 namespace orrery {
 namespace {
@@ -53,13 +54,6 @@ uint64_t ShorteningsOfHistory(const ClusterObserver& cluster) {
   return cluster.Injections("pd.etcd.short_history");
 }
 
-/// What a backup's call has returned, in the codes of PdStream::Receive.
-Status AsEtcdStatus(const Status& status) {
-  if (status.ok() || status.code() == StatusCode::kCorruption) return status;
-  const bool is_refusal = status.code() == StatusCode::kInvalidArgument;
-  return {is_refusal ? StatusCode::kConflict : StatusCode::kUnavailable, std::string(status.message())};
-}
-
 std::map<Bytes, Bytes> WithoutLeases(const EtcdLedger::Keys& keys) {
   std::map<Bytes, Bytes> values;
   for (const auto& [key, pair] : keys) {
@@ -89,9 +83,7 @@ Status EtcdWorkload::Perform(Step& step) {
                          .member = first + number,
                          .deadline = step.deadline.Earlier(Deadline::After(runtime.clock.Now(), kEtcdAttemptTimeout)),
                          .value = fmt::format("{}.{}.{}", step.client.index, step.operation.ordinal, number)});
-    if (IsRefusal(status, "needs cluster version 3")) {
-      return {StatusCode::kVersionMismatch, std::string(status.message())};
-    }
+    if (Status refusal = EtcdRefusalIn(step.client, status); !refusal.ok()) status = std::move(refusal);
     const bool is_lost = step.client.OutcomeOf(status).kind() == OperationOutcome::Kind::kFailed;
     if (!is_lost || step.deadline.PassedAt(runtime.clock.Now())) return status;
     runtime.scheduler.SleepFor(milliseconds(50));
@@ -131,8 +123,10 @@ Result<int64_t> EtcdWorkload::Call(const Attempt& attempt, const char* method,
       const std::unique_ptr<PdStream> stream,
       attempt.step.client.pd_gateway->Open(std::string("/etcdserverpb.") + method, attempt.member, attempt.deadline));
   stream->Send(request.SerializeAsString());
-  ORRERY_ASSIGN_OR_RETURN(const Bytes message, stream->Receive(attempt.deadline));
-  ORRERY_RETURN_IF_ERROR(Require(response.ParseFromString(message), "malformed " + response.GetTypeName()));
+  const Result<Bytes> message = stream->Receive(attempt.deadline);
+  ORRERY_RETURN_IF_ERROR(EtcdRefusalIn(attempt.step.client, message.status()));
+  ORRERY_RETURN_IF_ERROR(message.status());
+  ORRERY_RETURN_IF_ERROR(Require(response.ParseFromString(*message), "malformed " + response.GetTypeName()));
   const auto& header =
       response.GetReflection()->GetMessage(response, response.GetDescriptor()->FindFieldByName("header"));
   const int64_t revision = dynamic_cast<const etcdserverpb::ResponseHeader&>(header).revision();
@@ -157,7 +151,8 @@ Status EtcdWorkload::RunEpisode(const Attempt& attempt) {
                   auto& response) { return Call(attempt.Renewed(), method, request, response); },
       .read = [&](int64_t revision) { return Read(attempt.Renewed(), revision); },
       .may_lack = [&](int64_t at) { return ledger_.MayLack(at) || MayHaveForgottenUpTo(step.cluster, at + 1); },
-      .now = [&clock] { return clock.Now(); }};
+      .now = [&clock] { return clock.Now(); },
+      .probes = &step.client.runtime.probes};
   if (!options().key_prefix.empty()) rare_lease_ids_.clear();  // They are the first instance's.
   const Bytes prefix = options().key_prefix + Bytes(EtcdLedger::kGenerated) + attempt.value + "/";
   // On a slow cluster it keeps enough time to end.
@@ -298,13 +293,11 @@ Status EtcdWorkload::RestoreAndBackUp(const Attempt& attempt) {
   restored_keys.set_range_end(options().key_prefix + "r" + attempt.value + "0");
   const Bytes value = Bytes(EtcdLedger::kRepeatable) + attempt.value;
   const std::map<Bytes, Bytes> restored = {{restored_keys.key() + "a", value}, {restored_keys.key() + "b", value}};
-  if (attempt.step.draw.Chance(0.2)) ORRERY_RETURN_IF_ERROR(AsEtcdStatus(backup::SkipEtcdRevisions(cluster)));
-  Status imported = backup::ImportEtcdKeys(cluster, restored);
-  if (imported.code() == StatusCode::kVersionMismatch) return imported;
-  ORRERY_RETURN_IF_ERROR(AsEtcdStatus(imported));
+  if (attempt.step.draw.Chance(0.2)) ORRERY_RETURN_IF_ERROR(backup::SkipEtcdRevisions(cluster));
+  ORRERY_RETURN_IF_ERROR(backup::ImportEtcdKeys(cluster, restored));
   const int64_t floor = ledger_.highest();
   const auto saved = backup::ExportEtcdKeys(cluster);
-  ORRERY_RETURN_IF_ERROR(AsEtcdStatus(saved.status()));
+  ORRERY_RETURN_IF_ERROR(saved.status());
   ORRERY_RETURN_IF_ERROR(Require(std::ranges::includes(*saved, restored), "a backup lacks keys that were restored"));
   ORRERY_ASSIGN_OR_RETURN(int64_t revision, Read(attempt.Renewed(), 0));
   while (WithoutLeases(ledger_.known().at(revision)) != *saved) {

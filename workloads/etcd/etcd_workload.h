@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "workloads/admin/admin_workload.h"
+#include "workloads/boundaries.h"
 #include "workloads/etcd/etcd_ledger.h"
 
 namespace orrery {
@@ -96,7 +97,7 @@ class EtcdWorkload final : public AdminWorkload {
   /// The first so many shortenings of the history came before this revision was seen.
   uint64_t shortenings_ = 0;
   int64_t shortened_by_ = 0;
-  std::vector<int64_t> rare_lease_ids_ = {1, -1, INT64_MAX, INT64_MIN};
+  std::vector<int64_t> rare_lease_ids_ = Boundaries::Numbers<int64_t>();
 };
 
 }  // namespace orrery

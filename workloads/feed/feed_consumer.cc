@@ -15,7 +15,7 @@
 namespace orrery {
 namespace {
 
-constexpr std::array<size_t, 3> kFeedSizesInRows = {1, 6, 1000};
+constexpr size_t kFeedSizeInRowsMax = 1000;
 constexpr double kForgetShare = 0.1;
 constexpr double kNewSnapshotShare = 0.03;
 constexpr Duration kComparisonPatience = milliseconds(200);
@@ -87,7 +87,9 @@ Status FeedWorkload::Consume(Step& step, uint64_t batches, Timestamp until) {
   const bool is_final = until != Timestamp();
   if (!is_final && step.draw.Chance(kNewSnapshotShare)) copy_.cursor = Moment();
   const auto draw_size = [&] {
-    return (options().value_bytes + 200) * kFeedSizesInRows.at(is_final ? 2 : step.draw.Below(kFeedSizesInRows.size()));
+    const size_t row_bytes = options().value_bytes + 200;
+    if (is_final) return row_bytes * kFeedSizeInRowsMax;
+    return step.boundaries().NumberOr<size_t>(row_bytes * (1 + step.draw.Skewed(kFeedSizeInRowsMax)));
   };
   const bool needs_snapshot = copy_.cursor == Moment();
   ORRERY_ASSIGN_OR_RETURN(const Timestamp began, is_final ? until : client.transactions->Now(step.deadline));

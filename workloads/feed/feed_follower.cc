@@ -10,8 +10,10 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "workloads/backup/job_hold.h"
+#include "workloads/backup/job_sizes.h"
 #include "workloads/backup/prefix_scope.h"
 #include "workloads/feed/feed_workload.h"
+#include "workloads/refusals.h"
 
 // The client that stores changes, and replays them.
 
@@ -37,9 +39,7 @@ Status FeedWorkload::Follow(Step& step) {
       .interval = interval,
       .hold = kFollowHolds.at(step.draw.Below(kFollowHolds.size()))};
   backup::JobOptions& job = follow.base.job;
-  job.concurrency = static_cast<uint32_t>(1 + step.draw.Below(3));
-  job.segment_bytes = (1 + step.draw.Below(8)) * row_bytes;
-  job.request_bytes = (1 + step.draw.Below(30)) * row_bytes;
+  DrawJobSizes(step.draw, client.runtime.probes, row_bytes, 30, job);
   const backup::JobOptions undisturbed = job;
   const uint64_t saves = 1 + step.draw.Below(4);
   uint64_t saves_left = saves;
@@ -63,8 +63,7 @@ Status FeedWorkload::Follow(Step& step) {
   if (code == StatusCode::kCancelled && job.is_interrupted()) return client.Skip("the follower's time is up");
   if (MemoryObjectStore::IsInjected(status)) return client.Skip("the object store was made to fail");
   if (code == StatusCode::kCompacted) return AsFailure(status);  // Its hold has expired.
-  if (IsRetryable(code) || code == StatusCode::kUnknownOutcome) return DeadlinePassed(status);
-  if (code == StatusCode::kVersionMismatch || client.LacksSpace(status)) return status;
+  ORRERY_RETURN_IF_ERROR(NativeRefusalIn(client, status));
   return Violation("following failed permanently: " + status.ToString());
 }
 

@@ -166,7 +166,7 @@ Status CachingClient::Receive(Deadline deadline) {
   if (awaited_.empty()) return {StatusCode::kCorruption, "a reply to nothing: " + Printable(answer.ToString())};
   const Awaited awaited = std::move(awaited_.front());
   awaited_.pop_front();
-  ORRERY_RETURN_IF_ERROR(ClusterErrorIn(answer));
+  ORRERY_RETURN_IF_ERROR(RedisRefusalIn(answer));
   if (awaited.is_exec && answer.parts.size() != awaited.requests.size()) {
     return {StatusCode::kCorruption, "EXEC returned " + Printable(answer.ToString())};
   }
@@ -239,7 +239,7 @@ Status CachingClient::WriteElsewhere(const Requests& writes) {
   for (const Request& write : writes) commands.push_back(write.words);
   if (random_.Chance(0.3)) return writer_->Transact(commands, access_.deadline).status();
   ORRERY_ASSIGN_OR_RETURN(const std::vector<RedisAnswer> replies, writer_->Exchange(commands, access_.deadline));
-  for (const RedisAnswer& reply : replies) ORRERY_RETURN_IF_ERROR(ClusterErrorIn(reply));
+  for (const RedisAnswer& reply : replies) ORRERY_RETURN_IF_ERROR(RedisRefusalIn(reply));
   return Status::Ok();
 }
 

@@ -1,5 +1,7 @@
 #include "workloads/redis/command_grammar.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <map>
 #include <span>
@@ -9,6 +11,7 @@
 #include "runtime/base/assert.h"
 #include "server/redis/commands/arguments.h"
 #include "server/redis/session/all_commands.h"
+#include "workloads/boundaries.h"
 #include "workloads/redis/command_patterns.h"
 #include "workloads/redis/operations/payload_draws.h"
 
@@ -22,7 +25,6 @@ namespace patterns = command_patterns;
 constexpr std::string_view kKeyNames[] = {"s1", "s2", "n1", "h1", "m1", "m2",     "l1",          "l2", "z1",
                                           "z2", "x1", "x2", "p1", "p2", "s1\0"sv, "z1\0r\xff"sv, "m3"};
 constexpr std::string_view kKeyTypes = "snhmlzxp";
-constexpr size_t kRedisKeyBytesMax = 4000;
 constexpr double kOtherTypeShare = 0.04;
 constexpr double kTurnShare = 0.15;
 constexpr double kExpiringFieldsShare = 0.4;
@@ -40,8 +42,11 @@ std::vector<std::string_view> SplitAt(std::string_view text, char separator) {
   return parts;
 }
 
-std::string_view PickFrom(std::span<const std::string_view> choices, Random& random) {
-  return choices[random.Below(choices.size())];
+/// Removes the commands whose effect depends on the time, unless they may be `timed`.
+RedisCommands KeepTimedIf(bool timed, RedisCommands commands) {
+  if (timed) return commands;
+  std::erase_if(commands, [](const RedisWords& words) { return words[0] == "HPEXPIRE" || words[0] == "XREADGROUP"; });
+  return commands;
 }
 
 bool NamesKeyOfType(std::string_view pattern, char type) {
@@ -54,7 +59,7 @@ std::string_view PickForType(patterns::Patterns choices, char type, Random& rand
   for (const std::string_view pattern : choices) {
     if (NamesKeyOfType(pattern, type)) fitting.push_back(pattern);
   }
-  return fitting.empty() ? std::string_view() : PickFrom(fitting, random);
+  return fitting.empty() ? std::string_view() : DrawOneOf(random, fitting);
 }
 
 std::map<Bytes, std::vector<std::string_view>> PatternsByName() {
@@ -104,7 +109,7 @@ std::vector<Bytes> CommandGrammar::Names() {
 Bytes CommandGrammar::DrawKey(char type) {
   if (scope_ == Scope::kWholeServer && random_.Chance(kOddKeyShare)) return Expand("%text").front();
   const bool fits_focus = !focus_.empty() && (type == 'k' || type == focus_type_);
-  if (fits_focus && random_.Chance(focus_is_named_ ? 0.2 : 0.75)) {
+  if (fits_focus && random_.Chance(focus_is_named_ ? 0.2 : is_narrow_ ? 1 : 0.75)) {
     focus_is_named_ = true;
     return focus_;
   }
@@ -121,6 +126,14 @@ Bytes CommandGrammar::ExpandLiteral(std::string_view argument) {
   if (argument == "#long") return Bytes(kLongValueBytes, 'v');
   if (argument == "#stem") return Bytes(kKeyBytesMax, 'c') + std::to_string(random_.Below(3));
   if (argument == "#edge") return Bytes(kKeyBytesMax - random_.Below(100), '\xff');
+  Boundaries boundaries(random_, probes_);
+  if (argument == "#integer") return boundaries.Decimal();
+  if (argument == "#float") return fmt::format("{}", boundaries.Real(false));
+  if (argument == "#text") return boundaries.Text(kLongValueBytes);
+  if (argument == "#id") {
+    const Bytes ms = std::to_string(random_.Chance(0.3) ? 5 : boundaries.Number<uint64_t>());
+    return boundaries.IsAbsent() ? ms : ms + "-" + std::to_string(boundaries.Number<uint64_t>());
+  }
   if (argument == "#dump") return DrawRedisPayload(random_);
   if (argument == "#library") return Bytes(patterns::kLibrary);
   if (argument == "#nth") return "m" + std::to_string(random_.Below(2 * resized_by_));
@@ -139,12 +152,15 @@ void CommandGrammar::ExpandClass(std::string_view name, const Bytes& key, Argume
   const bool whole_server = scope_ == Scope::kWholeServer;
   const bool boundary = whole_server ? random_.Chance(kWholeServerBoundaryShare)
                                      : !drawn.guarded && random_.Chance(kPrivateBoundaryShare);
-  ExpandWord(boundary ? drawn.boundary : drawn.ordinary, key, arguments);
+  constexpr size_t kNarrowChoices = 3;
+  std::vector<std::string_view> choices = SplitAt(boundary ? drawn.boundary : drawn.ordinary, '|');
+  if (is_narrow_ && !boundary && random_.Chance(0.7)) choices.resize(std::min(choices.size(), kNarrowChoices));
+  ExpandWord(DrawOneOf(random_, choices), key, arguments);
   if (drawn.guarded) arguments.back().guarded = true;
 }
 
 void CommandGrammar::ExpandWord(std::string_view word, const Bytes& key, Arguments& arguments) {
-  for (const std::string_view argument : SplitAt(PickFrom(SplitAt(word, '|'), random_), ',')) {
+  for (const std::string_view argument : SplitAt(DrawOneOf(random_, SplitAt(word, '|')), ',')) {
     if (argument.empty()) continue;
     if (argument.front() == '%') {
       ExpandClass(argument.substr(1), key, arguments);
@@ -218,7 +234,9 @@ RedisWords CommandGrammar::ExpandAndMutate(std::string_view pattern) {
     for (const Argument& argument : arguments) words.push_back(argument.text);
     // These offsets make strings of 256 MiB and more, which later commands would read whole. large_values_test.cc has
     // them.
-    const auto is_far = [](const Bytes& word) { return word == "2147483648" || word == "4294967295"; };
+    const auto is_far = [](const Bytes& word) {
+      return word == "2147483647" || word == "2147483648" || word == "4294967295";
+    };
     if (words[0] == "SETBIT" || words[0] == "BITFIELD") std::ranges::replace_if(words, is_far, "4294967296");
     return words;
   };
@@ -235,14 +253,14 @@ RedisWords CommandGrammar::Draw(const Bytes& name) {
   ORRERY_ASSERT(scope_ == Scope::kWholeServer);
   static const std::map<Bytes, std::vector<std::string_view>> by_name = PatternsByName();
   while (true) {
-    RedisWords words = ExpandAndMutate(PickFrom(by_name.at(name), random_));
+    RedisWords words = ExpandAndMutate(DrawOneOf(random_, by_name.at(name)));
     if (words[0] == name) return words;
   }
 }
 
 RedisWords CommandGrammar::DrawSingle() {
   if (random_.Below(patterns::Untimed().size()) == 0) return Expand("SPOP $m");
-  return ExpandAndMutate(PickFrom(patterns::Untimed(), random_));
+  return ExpandAndMutate(DrawOneOf(random_, patterns::Untimed()));
 }
 
 RedisCommands CommandGrammar::DrawFill(const Bytes& key) {
@@ -297,7 +315,7 @@ RedisCommands CommandGrammar::DrawTurn() {
   if (focus_type_ != 0 && random_.Chance(0.5)) return DrawResizing();
   focus_type_ = random_.Chance(0.7) ? focus_[prefix_.size()] : kKeyTypes[random_.Below(kKeyTypes.size())];
   if (focus_type_ == 'x' && focus_ == keys_.back()) focus_type_ = 'z';
-  RedisCommands commands = {Expand(PickFrom(patterns::Endings(), random_), focus_)};
+  RedisCommands commands = {Expand(DrawOneOf(random_, patterns::Endings()), focus_)};
   std::ranges::move(DrawFill(focus_, focus_type_), std::back_inserter(commands));
   if (random_.Chance(0.3)) std::ranges::move(DrawResizing(), std::back_inserter(commands));
   return commands;
@@ -307,7 +325,7 @@ RedisWords CommandGrammar::DrawAboutFocus(bool timed) {
   const patterns::Patterns untimed = patterns::Untimed();
   const patterns::Patterns others = timed ? patterns::Timed() : patterns::Patterns();
   if (!timed && focus_type_ == 'm' && random_.Chance(0.05)) return Expand("SPOP $m");
-  const uint64_t percent = random_.Below(100);
+  const int64_t percent = random_.Between(is_narrow_ ? 28 : 0, 99);
   const char type = percent < 35 || focus_type_ == 0 ? 'k' : focus_type_;
   while (true) {
     const size_t drawn = random_.Below(untimed.size() + others.size());
@@ -326,9 +344,21 @@ RedisCommands CommandGrammar::DrawSequence(bool timed) {
     commands.push_back(DrawAboutFocus(timed));
   }
   if (lacks_focus) focus_.clear();
-  if (timed) return commands;
-  std::erase_if(commands, [](const RedisWords& words) { return words[0] == "HPEXPIRE" || words[0] == "XREADGROUP"; });
-  return commands;
+  return KeepTimedIf(timed, std::move(commands));
+}
+
+RedisCommands CommandGrammar::DrawLongSequence(bool timed) {
+  ORRERY_ASSERT(!focus_.empty());
+  focus_type_ = focus_[prefix_.size()];
+  RedisCommands commands = {{"DEL", focus_}, Expand(PickForType(patterns::SmallFills(), focus_type_, random_), focus_)};
+  // The other group fills would add entries.
+  for (const std::string_view fill : patterns::GroupFills()) {
+    if (focus_type_ == 'x' && !fill.starts_with("XADD")) commands.push_back(Expand(fill, focus_));
+  }
+  is_narrow_ = true;
+  for (int64_t left = random_.Between(12, 30); left > 0; --left) commands.push_back(DrawAboutFocus(timed));
+  is_narrow_ = false;
+  return KeepTimedIf(timed, std::move(commands));
 }
 
 RedisCommands CommandGrammar::DrawPopulation() {
@@ -340,7 +370,7 @@ RedisCommands CommandGrammar::DrawPopulation() {
 RedisCommands CommandGrammar::DrawFlush(uint32_t database) {
   RedisCommands commands = {{"SELECT", std::to_string(kScratchDatabase)}, Expand("FLUSHDB |SYNC|ASYNC")};
   for (uint64_t left = random_.Below(4); left > 0; --left) {
-    commands.push_back(Expand(PickFrom(patterns::Fills(), random_)));
+    commands.push_back(Expand(DrawOneOf(random_, patterns::Fills())));
   }
   for (const std::string_view pattern : {"DBSIZE", "RANDOMKEY", "KEYS *|*1"}) commands.push_back(Expand(pattern));
   commands.push_back({"SELECT", std::to_string(database)});
@@ -348,7 +378,7 @@ RedisCommands CommandGrammar::DrawFlush(uint32_t database) {
 }
 
 RedisWords CommandGrammar::DrawScan() {
-  return Expand(PickFrom(patterns::Scans(), random_));
+  return Expand(DrawOneOf(random_, patterns::Scans()));
 }
 
 RedisWords CommandGrammar::DrawChangeOf(const RedisWords& scan) {

@@ -4,9 +4,13 @@
 #include <vector>
 
 #include "api/protocol/resp/redis_visit.h"
+#include "runtime/base/probe.h"
 #include "runtime/base/random.h"
 
 namespace orrery {
+
+/// The limit of docs/reference/limits.md.
+inline constexpr size_t kRedisKeyBytesMax = 4000;
 
 /// Generates random commands from command_patterns.h about a few keys with a common prefix and suffix. Arguments take
 /// ordinary and boundary values, keys sometimes hold another type, and some commands then have a word dropped, replaced
@@ -30,6 +34,9 @@ class CommandGrammar {
   /// Absolute expiry times are drawn around `now_ms`, in milliseconds since 1970. `random` outlives the grammar.
   CommandGrammar(Bytes prefix, uint64_t now_ms, Random& random, Scope scope = Scope::kPrivateKeys, Bytes suffix = {});
 
+  /// `probes` counts the boundary values, and outlives the grammar.
+  void set_probes(Probes& probes) { probes_ = &probes; }
+
   /// Every key that a command may write. Some extend another by a zero byte, and the last has the greatest length.
   static std::vector<Bytes> Keys(const Bytes& prefix, const Bytes& suffix = {});
   /// The commands that have a pattern, in capitals and sorted.
@@ -47,6 +54,9 @@ class CommandGrammar {
   /// back with its own type or another, grows and shrinks. Their effect is determined by the state and the time; unless
   /// they are `timed`, each is as of DrawSingle().
   RedisCommands DrawSequence(bool timed);
+  /// Like DrawSequence(), but the focus starts with a member or two and is not filled again. The many commands that
+  /// follow share few arguments, so they meet what earlier ones have emptied or removed. Requires: a focus.
+  RedisCommands DrawLongSequence(bool timed);
   /// Commands that give `key` a value of its type, if it is absent. Empty for a word that is not one of Keys().
   RedisCommands DrawFill(const Bytes& key);
   /// Commands that give every key a value of its type.
@@ -91,6 +101,8 @@ class CommandGrammar {
   Scope scope_;
   Bytes suffix_;
   std::vector<Bytes> keys_;
+  Probes* probes_ = nullptr;
+  bool is_narrow_ = false;  ///< DrawLongSequence() is drawing.
   Bytes focus_;
   char focus_type_ = 0;          ///< As in patterns; 0: it is probably absent.
   bool focus_is_named_ = false;  ///< By the command that is being drawn.

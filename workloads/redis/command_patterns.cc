@@ -7,20 +7,14 @@ namespace {
 
 using namespace std::string_view_literals;
 
-constexpr std::string_view kIntegers =
-    "0|1|-1|-2|15|16|2147483648|4294967295|4294967296|-4294967296|1152921504606846976|9223372036854775806|"
-    "9223372036854775807|-9223372036854775807|-9223372036854775808|9223372036854775808|1.5|x|_";
-constexpr std::string_view kFloats =
-    "0|-0|5e-324|1e9|9007199254740993|1e300|1.7976931348623157e308|-1.7976931348623157e308|inf|-inf|nan|x|_";
-constexpr std::string_view kTimes =
-    "0|-1|9000000000000|9223372036854775|9223372036854776|9223372036854775807|-9223372036854775808|1.5|_";
-constexpr std::string_view kTexts = "_|\0\0|a\0b|\xff|\xff\xc3|\r\n|#edge"sv;
-/// The reference has no limit on the length of a row's key, so long names appear only among kOthers.
-constexpr std::string_view kNames = "_|\0\0|a\0b|\xff|\xff\xc3|\r\n|#long"sv;
+constexpr std::string_view kIntegers = "#integer";
+constexpr std::string_view kFloats = "#float|#float|#integer";
+/// The reference has no limit on the length of a row's key, so names as long as a key appear only among kOthers.
+constexpr std::string_view kNames = "#text";
+constexpr std::string_view kTexts = "#text|#text|#text|#text|#text|#edge";
 constexpr std::string_view kScores = "%float|(0|(inf|(-inf|(";
 constexpr std::string_view kLexBounds = "-|+|[|(|[\xff|x|_";
-constexpr std::string_view kIds =
-    "0|0-1|5-18446744073709551615|18446744073709551615|18446744073709551615-18446744073709551615|x|_";
+constexpr std::string_view kIds = "#id|#id|#id|#integer";
 constexpr std::string_view kIdBounds =
     "-|+|(0-0|(18446744073709551615|(18446744073709551615-18446744073709551615|(|%id";
 
@@ -42,10 +36,10 @@ constexpr ArgumentClass kArgumentClasses[] = {
     {"lexmax", "+|+|[c|(c|[f", kLexBounds},
     {"limit", "|LIMIT,%index,%count", "LIMIT,%index,-1"},
     {"side", "LEFT|RIGHT", "left|UP"},
-    {"seconds", "1|1|2|1000", kTimes},
-    {"ms", "1|2|5|20|100|300|1000|100000", kTimes},
-    {"at_s", "@s", kTimes},
-    {"at_ms", "@ms", kTimes},
+    {"seconds", "1|1|2|1000", kIntegers},
+    {"ms", "1|2|5|20|100|300|1000|100000", kIntegers},
+    {"at_s", "@s", kIntegers},
+    {"at_ms", "@ms", kIntegers},
     {"when", "||||NX|XX|GT|LT", "NX,GT|XX,LT|GT,LT|%text"},
     {"unit", "|BYTE|BIT", "bit|%text"},
     {"field", "u8|i8|i13", "u1|i1|u63|i64|u64|i65|u0"},
@@ -73,7 +67,7 @@ constexpr ArgumentClass kArgumentClasses[] = {
     {"geo_extras", "|WITHDIST|WITHHASH,WITHCOORD", "WITHDIST,WITHHASH,WITHCOORD"},
     {"geo_area", "BYRADIUS,%extent,%length_unit|BYBOX,%extent,%extent,%length_unit", "BYBOX,1,km"},
     // The first value is CommandGrammar::kOtherDatabase.
-    {"database", "14|14|14|14|16", kIntegers, true},
+    {"database", "14|14|14|14|16", "15|16|#integer", true},
     {"wait", "0.001|0.001|0.01|0.01|-1|x", kFloats, true},
     {"block", "5|5|5|-1", kIntegers, true},
     {"all_or_none", "0|10000|-1", kIntegers, true},
@@ -92,6 +86,11 @@ constexpr std::string_view kFills[] = {
     "ZADD $z 0 a 0 c 0 #stem 0 #stem 0 #stem 0 %member",
     "GEOADD $z %point a %point b %point %member %point %member",
     "XADD $x 1-1|2-* a %value",
+};
+
+constexpr std::string_view kSmallFills[] = {
+    "SET $s a|_",   "SET $n 1",        "PFADD $p |a",          "HSET $h a 1 |b,2",
+    "SADD $m a |b", "RPUSH $l a |a|b", "ZADD $z 1 a |1,b|2,b", "XADD $x 1-1 a 1",
 };
 
 constexpr std::string_view kEndings[] = {
@@ -342,6 +341,10 @@ Patterns Fills() {
 
 Patterns Endings() {
   return kEndings;
+}
+
+Patterns SmallFills() {
+  return kSmallFills;
 }
 
 Patterns Resizings() {

@@ -15,6 +15,8 @@
 ///   $text                  `text` between the prefix and the suffix of the keys
 ///   %name                  a word of an ArgumentClass
 ///   #long #stem #edge      a long value; one of three members too long for a row's key; a word about as long as a key
+///   #integer #float #text  a boundary value of that type, from workloads/boundaries.h
+///   #id                    likewise, the id of a stream entry
 ///   #dump #library         a payload for RESTORE, sometimes damaged behind its checksum; kLibrary
 ///   #nth #count            in Resizings(): one of many members; how many the command names
 ///   @s @ms                 a time near the present, in seconds or milliseconds since 1970
@@ -41,6 +43,8 @@ const ArgumentClass& ClassNamed(std::string_view name);
 
 /// Each gives a key, its second word, a value of its type.
 Patterns Fills();
+/// The same with only one or two members.
+Patterns SmallFills();
 /// Each makes the key `$k` absent.
 Patterns Endings();
 /// Each adds many members to a key, or removes many. A final `...` repeats the word before it; without one, the whole

@@ -53,18 +53,21 @@ std::set<Bytes> SuccessfulCommands() {
   return names;
 }
 
-TEST_CASE("Connection script: TRYAGAIN is accepted only from commands that read the cluster or look up a user") {
-  const auto may_refuse = [](const RedisWords& words, const Bytes& error) {
-    return ScriptedCommand{.words = words}.MayBeRefusedWith({.kind = RedisAnswer::Kind::kError, .text = error});
+TEST_CASE("Refusals: a Redis command may be refused only for lack of what it needs") {
+  using enum RedisNeed;
+  const auto code = [](RedisNeed need, const Bytes& error) {
+    return RedisRefusalIn({.kind = RedisAnswer::Kind::kError, .text = error}, need).code();
   };
-  CHECK(may_refuse({"AUTH", "nobody", "any"}, "TRYAGAIN later"));
-  CHECK(may_refuse({"HELLO", "3", "AUTH", "nobody", "any"}, "TRYAGAIN later"));
-  CHECK(may_refuse({"EXISTS", "key"}, "TRYAGAIN later"));
-  CHECK_FALSE(may_refuse({"AUTH", "nobody", "any"}, "UNKNOWN outcome"));
-  CHECK_FALSE(may_refuse({"AUTH", "nobody", "any"}, "ERR other"));
-  CHECK_FALSE(may_refuse({"AUTH", "default", "any"}, "TRYAGAIN later"));
-  CHECK_FALSE(may_refuse({"AUTH", "any"}, "TRYAGAIN later"));
-  CHECK_FALSE(may_refuse({"CLIENT", "GETNAME"}, "TRYAGAIN later"));
+  CHECK(code(kConnection, "OOM above limits.memory_bytes") == StatusCode::kTimeout);
+  CHECK(code(kConnection, "OOM the disks are full") == StatusCode::kOk);
+  CHECK(code(kConnection, "TRYAGAIN later") == StatusCode::kOk);
+  CHECK(code(kUsers, "TRYAGAIN later") == StatusCode::kTimeout);
+  CHECK(code(kUsers, "UNKNOWN outcome") == StatusCode::kOk);
+  CHECK(code(kCluster, "UNKNOWN outcome") == StatusCode::kUnknownOutcome);
+  CHECK(code(kCluster, "ERR needs cluster version 3") == StatusCode::kOk);
+  CHECK(code(kUpgrade, "ERR needs cluster version 3") == StatusCode::kVersionMismatch);
+  CHECK(code(kUpgrade, "ERR other") == StatusCode::kOk);
+  CHECK(RedisRefusalIn({.kind = RedisAnswer::Kind::kText, .text = "TRYAGAIN is this value"}).ok());
 }
 
 TEST_CASE("Redis commands: each one that writes has a rule for its keyspace events") {

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "workloads/redis/command_grammar.h"
-#include "workloads/redis/link.h"
 
 namespace orrery {
 namespace {
@@ -13,7 +12,7 @@ using Script = std::vector<ScriptedCommand>;
 Script AuthenticationScript(const Bytes& name, const Bytes& password, Random& random) {
   if (password.empty()) {
     return {{{"AUTH", "any"}, "ERR AUTH <password> called without any password*"},
-            {{"AUTH", "nobody", "any"}, "WRONGPASS*"},
+            {{"AUTH", "nobody", "any"}, "WRONGPASS*", RedisNeed::kUsers},
             {{"AUTH", "default", "any"}, "OK"}};
   }
   const Bytes near_misses[] = {"", password.substr(0, password.size() - 1), password + password, password + '\0'};
@@ -27,7 +26,7 @@ Script AuthenticationScript(const Bytes& name, const Bytes& password, Random& ra
                                     {{"HELLO", "2", "AUTH", "default", password}, "[server redis *"}};
   return {{{"SET", name, "before AUTH"}, "NOAUTH*"},
           {{"AUTH", wrong}, "WRONGPASS*"},
-          {{"AUTH", "nobody", password}, "WRONGPASS*"},
+          {{"AUTH", "nobody", password}, "WRONGPASS*", RedisNeed::kUsers},
           {{"HELLO", "3", "AUTH", "default", wrong}, "WRONGPASS*"},
           {{"HELLO", "2"}, "NOAUTH*"},
           {{"MULTI"}, "NOAUTH*"},
@@ -66,7 +65,7 @@ Script SettingsScript() {
 }
 
 Script DiscardScript(const Bytes& name) {
-  return {{{"WATCH", name}, "OK"},
+  return {{{"WATCH", name}, "OK", RedisNeed::kCluster},
           {{"UNWATCH"}, "OK"},
           {{"MULTI"}, "OK"},
           {{"SET", name, "discarded"}, "QUEUED"},
@@ -100,20 +99,9 @@ bool ScriptedCommand::Accepts(const RedisAnswer& answer) const {
   return reply.ends_with('*') ? text.starts_with(std::string_view(reply).substr(0, reply.size() - 1)) : text == reply;
 }
 
-bool ScriptedCommand::MayBeRefusedWith(const RedisAnswer& answer) const {
-  if (ClusterErrorIn(answer).ok()) return false;
-  const bool reads_cluster = words[0] == "WATCH" || words[0] == "EXISTS";
-  // A simulated store has this limit only during the fault `low_memory`.
-  const bool lacks_memory = answer.text.starts_with("OOM ") && answer.text.find("limits.memory_bytes") != Bytes::npos;
-  // That needs the list of users, and a turn to hash the password. The user `default` needs neither.
-  const auto auth = std::ranges::find(words, "AUTH");
-  const bool logs_in = (words[0] == "AUTH" || words[0] == "HELLO") && words.end() - auth == 3 && auth[1] != "default";
-  return reads_cluster || lacks_memory || (logs_in && answer.text.starts_with("TRYAGAIN "));
-}
-
 Script DrawConnectionScript(const Bytes& name, const Bytes& password, Random& random) {
   Script script = AuthenticationScript(name, password, random);
-  const Script ending = {{{"EXISTS", name}, "0"},
+  const Script ending = {{{"EXISTS", name}, "0", RedisNeed::kCluster},
                          {{"RESET"}, "RESET"},
                          {{"CLIENT", "GETNAME"}, password.empty() ? "nil" : "NOAUTH*"},
                          {{"QUIT"}, "OK"}};

@@ -5,6 +5,7 @@
 
 #include "api/protocol/resp/redis_visit.h"
 #include "runtime/base/random.h"
+#include "workloads/redis/link.h"
 
 namespace orrery {
 
@@ -12,10 +13,9 @@ namespace orrery {
 struct ScriptedCommand {
   RedisWords words;
   std::string reply;  ///< As of RedisAnswer::ToString; a final `*` stands for any rest. Empty: there is none.
+  RedisNeed need = RedisNeed::kConnection;
 
   bool Accepts(const RedisAnswer& answer) const;
-  /// Whether the manual allows a store to answer it with this refusal, which ends the script.
-  bool MayBeRefusedWith(const RedisAnswer& answer) const;
 };
 
 /// The commands of one connection from its first byte to QUIT: authentication, its own settings, discarded

@@ -15,6 +15,7 @@ namespace {
 constexpr int64_t kStampTtlMs = int64_t{100} * 365 * 24 * 3600 * 1000;
 constexpr size_t kSinglesPerSequence = 4;
 constexpr double kOtherDatabaseShare = 0.1;
+constexpr double kLongSequenceShare = 0.3;
 constexpr double kNewFocusShare = 0.2;
 constexpr double kRestrictedShare = 0.7;
 /// Cursor iterations over larger collections take larger pages.
@@ -98,6 +99,7 @@ Status KeyspaceClient::Step(const Context& context, Random random, bool may_flus
   const bool is_restricted = populated_ && !users_.empty() && random.Chance(kRestrictedShare);
   ORRERY_RETURN_IF_ERROR(Prepare(context, is_restricted ? 1 + random.Below(users_.size() - 1) : 0));
   CommandGrammar grammar(prefix_, invariant_.now_ms(), random, CommandGrammar::Scope::kPrivateKeys, Suffix());
+  grammar.set_probes(context.probes);
   if (!populated_ || random.Chance(kNewFocusShare)) focus_ = random.Below(CommandGrammar::Keys(prefix_).size());
   if (!populated_) {
     ORRERY_RETURN_IF_ERROR(SendTransaction(context, grammar.DrawPopulation(), Wrapper::kMulti, random).status());
@@ -121,7 +123,10 @@ Status KeyspaceClient::Step(const Context& context, Random random, bool may_flus
 
 Status KeyspaceClient::SendSequence(const Context& context, CommandGrammar& grammar, Wrapper wrapper, Random& random) {
   Focus(grammar);
-  RedisCommands commands = grammar.DrawSequence(wrapper != Wrapper::kNone && wrapper != Wrapper::kPipeline);
+  const bool timed = wrapper != Wrapper::kNone && wrapper != Wrapper::kPipeline;
+  const bool is_long = wrapper != Wrapper::kNone && random.Chance(kLongSequenceShare);
+  if (is_long) ORRERY_PROBE(context.probes, "redis.keyspace.long_sequence");
+  RedisCommands commands = is_long ? grammar.DrawLongSequence(timed) : grammar.DrawSequence(timed);
   if (wrapper == Wrapper::kNone) {
     commands.resize(std::min(commands.size(), kSinglesPerSequence));
     for (size_t i = 0; i < commands.size() && populated_ && invariant_.settled(); ++i) {
@@ -206,7 +211,7 @@ Result<RedisAnswer> KeyspaceClient::RunScript(const Context& context, const Redi
       reply = std::move(replies.front());
     }
     if (!by_text && reply.text.starts_with("NOSCRIPT ")) continue;
-    ORRERY_RETURN_IF_ERROR(ClusterErrorIn(reply));
+    ORRERY_RETURN_IF_ERROR(RedisRefusalIn(reply));
     ORRERY_PROBE(context.probes, "redis.keyspace.script");
     return reply;
   }
@@ -277,7 +282,7 @@ Status KeyspaceClient::SendPipeline(const Context& context, const RedisCommands&
   std::vector<RedisAnswer> results;
   for (size_t i = 0; replies.ok() && i < commands.size() && outcome.code() != StatusCode::kUnknownOutcome; ++i) {
     const RedisAnswer& reply = (*replies)[is_single ? i : i + 1];
-    if (Status error = ClusterErrorIn(reply); !error.ok()) {
+    if (Status error = RedisRefusalIn(reply); !error.ok()) {
       outcome = std::move(error);
       continue;
     }

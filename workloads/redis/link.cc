@@ -28,7 +28,7 @@ Result<RedisAnswer> RedisLink::Execute(RedisCommands commands, Deadline deadline
     if (i == 0 || replies[i].Is("QUEUED")) continue;
     return Status(StatusCode::kCorruption, "a command after MULTI returned " + replies[i].ToString());
   }
-  ORRERY_RETURN_IF_ERROR(ClusterErrorIn(replies.back()));
+  ORRERY_RETURN_IF_ERROR(RedisRefusalIn(replies.back()));
   return std::move(replies.back());
 }
 
@@ -40,9 +40,15 @@ Result<std::vector<RedisAnswer>> RedisLink::Transact(RedisCommands commands, Dea
   return std::move(reply.parts);
 }
 
-Status ClusterErrorIn(const RedisAnswer& reply) {
+Status RedisRefusalIn(const RedisAnswer& reply, RedisNeed need) {
   const Status outcome = reply.Outcome();
-  return outcome.code() == StatusCode::kCorruption ? Status::Ok() : outcome;
+  const auto says = [&](ByteView kind, ByteView words = "") {
+    return !outcome.ok() && reply.text.starts_with(kind) && reply.text.find(words) != Bytes::npos;
+  };
+  if (need == RedisNeed::kUpgrade && says("ERR ", "cluster version")) return {StatusCode::kVersionMismatch, reply.text};
+  const bool is_refusal = says("OOM ", "limits.memory_bytes") || (need >= RedisNeed::kUsers && says("TRYAGAIN ")) ||
+                          (need >= RedisNeed::kCluster && (says("OOM ") || says("UNKNOWN ")));
+  return is_refusal ? outcome : Status::Ok();
 }
 
 Result<uint64_t> RedisTimeIn(const RedisAnswer& reply) {
@@ -58,8 +64,8 @@ Result<uint64_t> RedisTimeIn(const RedisAnswer& reply) {
 Status AskUpgradedCluster(RedisVisit& visit, const RedisWords& words, Deadline deadline) {
   ORRERY_RETURN_IF_ERROR(visit.Send({words}, deadline));
   ORRERY_ASSIGN_OR_RETURN(const RedisAnswer reply, visit.TakeAnswer(deadline));
-  const bool needs_upgrade = reply.text.starts_with("ERR ") && reply.text.find("cluster version") != Bytes::npos;
-  return needs_upgrade ? Status(StatusCode::kVersionMismatch, reply.text) : reply.Outcome();
+  ORRERY_RETURN_IF_ERROR(RedisRefusalIn(reply, RedisNeed::kUpgrade));
+  return reply.Outcome();
 }
 
 }  // namespace orrery

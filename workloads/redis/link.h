@@ -17,14 +17,25 @@ struct RedisLink {
   /// missing. kCorruption: one is malformed.
   Result<std::vector<RedisAnswer>> Exchange(const RedisCommands& commands, Deadline deadline);
   /// Sends the commands between MULTI and EXEC, and returns the reply to EXEC, which may be nil or an error. Suspends.
-  /// Errors as of Exchange, and those of ClusterErrorIn.
+  /// Errors as of Exchange, and those of RedisRefusalIn.
   Result<RedisAnswer> Execute(RedisCommands commands, Deadline deadline);
   /// The same, but EXEC must run. Returns a reply for each command. Suspends. Errors as of RedisVisit::Ask.
   Result<std::vector<RedisAnswer>> Transact(RedisCommands commands, Deadline deadline);
 };
 
-/// kTimeout for TRYAGAIN and kUnknownOutcome for UNKNOWN; any other error is a reply like all others.
-Status ClusterErrorIn(const RedisAnswer& reply);
+/// What a store needs to answer a Redis command.
+enum class RedisNeed : uint8_t {
+  kConnection,  ///< Only memory. This includes a command that is queued, or rejected before it runs.
+  kUsers,       ///< Also the list of users and a turn to hash a password. The user `default` needs neither.
+  kCluster,     ///< It reads or writes keys, or reaches other stores.
+  kUpgrade,     ///< Also a cluster version that an unfinalized cluster may lack.
+};
+
+/// The refusals that docs/use/redis/README.md allows; see workloads/refusals.h. kTimeout for TRYAGAIN and OOM, and
+/// kVersionMismatch: the command has had no effect. kUnknownOutcome for UNKNOWN. Any other error is a reply like all
+/// others.
+Status RedisRefusalIn(const RedisAnswer& reply, RedisNeed need = RedisNeed::kCluster);
+
 /// Of a reply to TIME, in milliseconds since 1970. Errors as of RedisAnswer::Outcome.
 Result<uint64_t> RedisTimeIn(const RedisAnswer& reply);
 /// As RedisVisit::Ask, for a command that older clusters refuse: kVersionMismatch. Suspends.

@@ -158,7 +158,7 @@ Status RedisWorkload::SendPipelines(const WorkloadClient& client, const Operatio
   for (auto& [visit, commands] : pipelines) {
     for (std::vector<RedisAnswer> answers; answers.size() < commands.size();) {
       ORRERY_ASSIGN_OR_RETURN(RedisAnswer answer, visit.TakeAnswer(deadline));
-      if (outcome.ok()) outcome = ClusterErrorIn(answer);
+      if (outcome.ok()) outcome = RedisRefusalIn(answer);
       answers.push_back(std::move(answer));
       if (wrong_pipeline_.empty()) wrong_pipeline_ = JudgePipeline(commands, answers);
     }

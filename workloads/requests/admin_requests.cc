@@ -6,6 +6,7 @@
 
 #include "api/cluster_api.h"
 #include "api/kv_api.h"
+#include "api/limits.h"
 #include "api/pd/moment.h"
 #include "api/pd/pd_admin_api.h"
 #include "api/proto/accesspb.pb.h"
@@ -18,6 +19,7 @@
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "workloads/admin/cluster_observer.h"
+#include "workloads/refusals.h"
 #include "workloads/requests/episode.h"
 #include "workloads/requests/message_fields.h"
 
@@ -35,11 +37,9 @@ struct AdminDraw {
   RequestVocabulary vocabulary;  ///< Of row keys.
   bool by_grpc;
 
-  uint64_t UnknownId() { return DrawNumberOf(random, {uint64_t{1} << 62, INT64_MAX, UINT64_MAX}); }
-  uint64_t AnyId(uint64_t known) {
-    if (random.Chance(0.6)) return known;
-    return random.Chance(0.5) ? DrawNumberOf(random, {0, 1, 2}) : UnknownId();
-  }
+  Boundaries boundaries() { return Boundaries(random, vocabulary.probes); }
+  uint64_t UnknownId() { return boundaries().Number<uint64_t>(uint64_t{1} << 62); }
+  uint64_t AnyId(uint64_t known) { return random.Chance(0.6) ? known : boundaries().Number<uint64_t>(); }
   Bytes AnyRow() { return DrawOneOf(random, random.Chance(0.5) ? vocabulary.keys : vocabulary.boundary_keys); }
 };
 
@@ -72,11 +72,11 @@ Bytes RangeArgument(AdminDraw& draw) {
 
 Bytes CountArgument(AdminDraw& draw) {
   if (draw.by_grpc) return EncodePd(TakeRequest{.count = 100});  // Our gRPC client takes a refusal for a new leader.
-  return EncodePd(TakeRequest{.count = static_cast<uint32_t>(DrawNumberOf(draw.random, {0, 1, 100, UINT32_MAX}))});
+  return EncodePd(TakeRequest{.count = draw.random.Chance(0.25) ? 100 : draw.boundaries().Number<uint32_t>()});
 }
 
 Bytes MomentArgument(AdminDraw& draw) {
-  const auto number = [&draw] { return DrawNumberOf(draw.random, {0, 1, UINT32_MAX, UINT64_MAX}); };
+  const auto number = [&draw] { return draw.boundaries().Number<uint64_t>(); };
   return EncodePd(Moment{.at = Timestamp(number()), .era = number(), .keyspace = {static_cast<uint32_t>(number())}});
 }
 
@@ -176,15 +176,16 @@ constexpr AdminMethod kAdminMethods[] = {
     {PdAdminMethod::kGc, kToDriver, NoArguments, IsDriverAnswer<GcOverview>},
     {PdAdminMethod::kKeyspaces, kToDriver, NoArguments, IsDriverAnswer<KeyspaceList>},
     {PdAdminMethod::kJudgeMoment, kToDriver, MomentArgument, IsDriverAnswer<MomentVerdict>},
-    {PdAdminMethod::kKeyspaceLives, kToDriver, [](AdminDraw& draw) { return EncodePd(draw.random.NextU64()); },
-     IsDriverAnswer<KeyspaceLives>},
+    {PdAdminMethod::kKeyspaceLives, kToDriver,
+     [](AdminDraw& draw) { return EncodePd(draw.AnyId(draw.random.NextU64())); }, IsDriverAnswer<KeyspaceLives>},
     {TxnDriverMethod::kGcBlockers, kToDriver, NoArguments, IsDriverAnswer<Sentences>},
 };
 
 RequestVocabulary RowVocabulary(const Region& region, KeyMode mode, uint64_t now) {
   const Bytes begin = RowKey(mode, Keyspace(), kGeneratedKeyPrefix);
   const Bytes end = RowKey(mode, Keyspace(), Bytes(kGeneratedKeyPrefix) + "\xff");
-  const std::vector<Bytes> odd = {"", "\xff", begin.substr(0, 5), begin + "\x01", region.begin, region.end};
+  std::vector<Bytes> odd = Boundaries::Keys(begin, kKeyBytesMax);
+  odd.insert(odd.end(), {"", "", "\xff", begin.substr(0, 5), region.begin, region.end});
   return {.keys = {begin, end},
           .boundary_keys = odd,
           .begin = begin,
@@ -214,19 +215,19 @@ Status SendAdminRequest(WorkloadClient& client, RpcMethod method, Random random,
   draw.store = DrawOneOf(random, draw.region.members).life.store;
   draw.vocabulary =
       RowVocabulary(draw.region, random.Chance(0.5) ? KeyMode::kRaw : KeyMode::kTransactional, now.value());
+  draw.vocabulary.probes = &client.runtime.probes;
   const Bytes request = how.request(draw);
 
   const Deadline soon = deadline.Earlier(Deadline::After(client.runtime.clock.Now(), kAdminPatience));
   RpcReply reply = how.to == kToDriver
                        ? RpcReply(client.pd->Ask(method, request, deadline))
                        : client.rpc->CallForReply(Endpoint{NodeIdOf(draw.store)}, method, request, soon);
-  const StatusCode code = reply.status.code();
-  if (!reply.answered && (IsRetryable(code) || code == StatusCode::kUnknownOutcome))
-    return DeadlinePassed(reply.status);
+  // A store's own error may be the right answer to drawn arguments, such as NOT_LEADER for a region that it lacks.
+  if (!reply.answered || how.request == NoArguments) ORRERY_RETURN_IF_ERROR(NativeRefusalIn(client, reply.status));
   const Result<Bytes> answer = std::move(reply).ToResult();
   // A request without arguments cannot be wrong, and an error is no answer to it.
   if (!answer.ok() && how.request == NoArguments && answer.code() != StatusCode::kInvalidArgument) {
-    return answer.code() == StatusCode::kVersionMismatch ? answer.status() : DeadlinePassed(answer.status());
+    return DeadlinePassed(answer.status());
   }
   const bool is_clear_error = how.request != NoArguments && !answer.status().message().empty();
   const bool fits = answer.ok() ? how.accepts != nullptr && how.accepts(*answer) : is_clear_error;

@@ -18,6 +18,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "workloads/admin/cluster_observer.h"
+#include "workloads/refusals.h"
 #include "workloads/requests/grant_model.h"
 #include "workloads/requests/message_fields.h"
 
@@ -33,6 +34,9 @@ constexpr double kRepeatShare = 0.08;
 constexpr double kBorderShare = 0.3;
 /// In these episodes all requests are about the same key, or the same two.
 constexpr double kFewKeysShare = 0.4;
+/// Some of them are longer, so that requests meet what earlier ones have removed and written again.
+constexpr double kLongEpisodeShare = 0.25;
+constexpr uint32_t kLongEpisodeFactor = 3;
 constexpr Duration kSplitPoll = milliseconds(20);
 constexpr Duration kSplitPatience = milliseconds(1250);
 constexpr double kExpiryPauseShare = 0.25;
@@ -58,15 +62,14 @@ RequestVocabulary VocabularyOf(const EpisodeArea& area, std::vector<uint64_t> ti
   const size_t longest = area.mode == KeyMode::kRaw ? kKeyBytesMax : kTxnKeyBytesMax;
   // Row keys encode mode, keyspace and user key in groups of eight bytes.
   const Bytes fills_its_group = padded((area.prefix.size() + 12) / 8 * 8 - 4);
-  RequestVocabulary vocabulary{
-      .keys = {begin + "a", begin + "a" + '\0', fills_its_group, begin + "\xff"},
-      .boundary_keys = {"", front, begin, padded(longest - 1), padded(longest), padded(longest + 1)},
-      .begin = begin,
-      .end = SpanOfPrefix(begin).end,
-      .boundary_begins = {begin, begin + "a", begin + "\xff\xff", padded(longest + 1), padded(longest + 6)},
-      .boundary_ends = {SpanOfPrefix(begin).end, begin + '\0', begin + "\xff", padded(longest + 1),
-                        padded(longest + 6)},
-      .timestamps = std::move(timestamps)};
+  RequestVocabulary vocabulary{.keys = {begin + "a", begin + "a" + '\0', fills_its_group, begin + "\xff"},
+                               .boundary_keys = Boundaries::Keys(begin, front.size() + longest),
+                               .begin = begin,
+                               .end = SpanOfPrefix(begin).end,
+                               .boundary_begins = Boundaries::Bounds(begin, front.size() + longest, false),
+                               .boundary_ends = Boundaries::Bounds(begin, front.size() + longest, true),
+                               .timestamps = std::move(timestamps)};
+  vocabulary.boundary_keys.insert(vocabulary.boundary_keys.end(), {"", front, padded(longest + 1)});
   if (!front.empty()) vocabulary.boundary_keys.push_back(area.prefix + "without a keyspace");
   if (area.keyspace == Keyspace()) return vocabulary;
   for (const Bytes& unbounded : {Bytes(), front}) {
@@ -231,12 +234,15 @@ Status Episode::SendAll() {
   if (plan_.splits) SplitAtBorders();
   ORRERY_ASSIGN_OR_RETURN(std::vector<uint64_t> timestamps, TakeTimestamps());
   RequestVocabulary vocabulary = VocabularyOf(plan_.area, std::move(timestamps));
+  vocabulary.probes = &client_.runtime.probes;
+  uint32_t requests = plan_.requests;
   const bool expires = plan_.expiry_pauses > Duration::zero();
   if (expires) vocabulary.numbers = {{"ttl", {0, 1, 1, 1, 2}}, {"ttls", {0, 1, 1, 1, 2}}};
   if (random_.Chance(kFewKeysShare) || expires) {
     std::vector<Bytes>& keys = vocabulary.keys;
     std::rotate(keys.begin(), keys.begin() + random_.Between(0, std::ssize(keys) - 1), keys.end());
     keys.resize(1 + random_.Below(2));
+    if (!plan_.has_large_value && random_.Chance(kLongEpisodeShare)) requests *= kLongEpisodeFactor;
   }
   if (plan_.area.mode == KeyMode::kRaw && random_.Chance(0.5) && HasRawFamilies(client_, deadline_)) {
     ORRERY_PROBE(client_.runtime.probes, "workload.requests.raw_families");
@@ -245,7 +251,7 @@ Status Episode::SendAll() {
   RequestGenerator generator(random_.Split("generator"), std::move(vocabulary));
   if (plan_.area.mode == KeyMode::kTransactional) ORRERY_RETURN_IF_ERROR(ClearRange(generator.vocabulary()));
   std::optional<StoreMethod> successor = StoreMethod::kKvPrewrite;
-  for (uint32_t i = 0; i < plan_.requests; ++i) {
+  for (uint32_t i = 0; i < requests; ++i) {
     if (client_.runtime.clock.Now() >= half_time) return ModelUndefined("its time is up");
     if (expires && i > 0 && random_.Chance(kExpiryPauseShare)) PauseForExpiry();
     const bool repeats = i > 0 && random_.Chance(kRepeatShare);
@@ -265,6 +271,10 @@ Status Episode::SendAll() {
       return unchanged.code() == StatusCode::kCorruption ? unchanged : answer.status();
     }
     ORRERY_RETURN_IF_ERROR(answer.status());
+    if (repeated == nullptr && generator.has_boundary()) {
+      ORRERY_PROBE(client_.runtime.probes, "workload.requests.boundary_checked");
+      if (plan_.grants) ORRERY_PROBE(client_.runtime.probes, "workload.access.boundary_checked");
+    }
     successor = Proceed(method.method, *answer, generator, random_);
   }
   return ReadFinalState(generator.vocabulary());
@@ -283,8 +293,8 @@ void Episode::EnlargeValue(Message& request) {
     const google::protobuf::FieldDescriptor* const field = part.GetDescriptor()->FindFieldByName("value");
     if (field == nullptr || !std::exchange(owes_large_value_, false)) return;
     ORRERY_PROBE(client_.runtime.probes, "workload.requests.large_value");
-    const uint64_t size =
-        DrawNumberOf(random_, {kValueBytesMax - 1024, kValueBytesMax, kValueBytesMax, kValueBytesMax + 1});
+    const uint64_t size = Boundaries(random_, &client_.runtime.probes)
+                              .Number<uint64_t>(kValueBytesMax - 1024, kValueBytesMax + 1, kValueBytesMax);
     part.GetReflection()->SetString(&part, field, Bytes(size, 'L'));
   });
 }
@@ -401,14 +411,12 @@ Result<StoreAnswer> Episode::Exchange(const ModelledMethod& method, Message& req
   if (is_timed) check_.SetTime(TimeSince(sent), TimeSince(began_));
   logged.had_unknown_attempt = delivery.had_unknown_attempt;
   const Status& failure = delivery.answer.status();
-  if (failure.code() == StatusCode::kTimeout || failure.code() == StatusCode::kCancelled) return failure;
-  // Stores of release 0.1.0 lack this method.
-  const bool is_too_new = failure.code() == StatusCode::kVersionMismatch && method.method == StoreMethod::kRawMutate;
-  if (is_too_new || (failure.code() == StatusCode::kNoSpace && client_.LacksSpace(failure))) {
-    if (delivery.had_unknown_attempt || WorksInPortions(method, request)) {
+  if (failure.code() == StatusCode::kCancelled) return failure;
+  if (const Status refusal = NativeRefusalIn(client_, failure, method.method); !refusal.ok()) {
+    if (refusal.code() != StatusCode::kTimeout && (delivery.had_unknown_attempt || WorksInPortions(method, request))) {
       is_state_known_ = check_.AddUnanswered(method, request).ok();
     }
-    return failure;
+    return refusal;
   }
   if (!failure.ok()) return Status(StatusCode::kCorruption, "it failed with " + failure.ToString());
 

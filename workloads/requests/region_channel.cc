@@ -9,6 +9,7 @@
 #include "runtime/fiber/retry.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
+#include "workloads/refusals.h"
 #include "workloads/requests/message_fields.h"
 
 namespace orrery {
@@ -35,13 +36,6 @@ Duration PatienceFor(const Message& request) {
   const auto* locking = dynamic_cast<const kvrpcpb::PessimisticLockRequest*>(&request);
   const bool waits_long = locking != nullptr && (locking->wait_timeout() == 0 || locking->wait_timeout() > 1);
   return waits_long ? kLongestAttempt : Duration(0);
-}
-
-/// These errors promise that the attempt had no effect, apart from portions of a range, which a retry completes.
-bool IsCleanRefusal(const errorpb::Error& error) {
-  return error.has_not_leader() || error.has_epoch_not_match() || error.has_key_not_in_region() ||
-         error.has_region_not_found() || error.has_mismatch_peer_id() || error.has_store_not_match() ||
-         error.has_server_is_busy() || error.has_disk_full();
 }
 
 }  // namespace
@@ -125,7 +119,7 @@ Result<StoreAnswer> RegionChannel::AskLeader(const ModelledMethod& method, Messa
     }
     const errorpb::Error* error = RegionErrorIn(*response);
     if (error == nullptr || error->has_raft_entry_too_large()) return std::nullopt;
-    delivery.had_unknown_attempt |= !IsCleanRefusal(*error);
+    delivery.had_unknown_attempt |= !IsWithoutEffect(*error);
     RegionRefusal refusal = RefusalOf(*error);
     // Each API version spells the borders of these regions differently, so the region is looked up again instead.
     refusal.detail.regions.clear();

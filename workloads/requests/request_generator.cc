@@ -15,7 +15,8 @@ namespace {
 /// The share of a request's fields that take a boundary value. Most requests have none, so that state builds up.
 constexpr double kBoundaryShares[] = {0, 0, 0, 0.05, 0.05, 0.3};
 /// Values of up to 255 bytes are stored inside their lock or commit record.
-constexpr size_t kGeneratedValueSizes[] = {0, 1, 8, 8, 8, 255, 256, 300};
+constexpr size_t kInlineValueBytesMax = 255;
+constexpr size_t kGeneratedTextBytesMax = 300;
 /// Longer than any run, whatever its clocks do.
 constexpr uint64_t kLastingTtlS = uint64_t{30} * 24 * 3600;
 /// Some messages can contain themselves.
@@ -42,6 +43,12 @@ bool RequestGenerator::Skips(const Field& field) {
   // A write name needs a session, which the client library manages.
   return NameIsOneOf(field.name(), {"region_id", "region_epoch", "peer", "cluster_id", "api_version", "keyspace_id",
                                     "request_source", "write_name"});
+}
+
+bool RequestGenerator::AtBoundary() {
+  const bool at_boundary = random_.Chance(boundary_share_);
+  has_boundary_ |= at_boundary;
+  return at_boundary;
 }
 
 void RequestGenerator::NextTransaction() {
@@ -79,6 +86,7 @@ std::vector<Bytes> RequestGenerator::DrawKeys() {
 void RequestGenerator::Fill(google::protobuf::Message& request, std::span<const Bytes> borders,
                             std::optional<double> boundary_share) {
   boundary_share_ = boundary_share ? *boundary_share : DrawOneOf(random_, kBoundaryShares);
+  has_boundary_ = false;
   reverse_ = false;
   locks_pessimistically_ = false;
   keys_ = is_imposed_ ? vocabulary_.keys : random_.Chance(0.7) ? current().keys : DrawKeys();
@@ -155,18 +163,17 @@ uint64_t RequestGenerator::NumberOf(const Field& field, size_t index) {
   if (name.ends_with("version") || name.ends_with("_ts") || name == "status") return TimestampOf(name);
   if (name.ends_with("lock_ttl")) return LockTtl();
   if (NameIsOneOf(name, {"ttl", "ttls"})) {
-    if (AtBoundary()) return DrawNumberOf(random_, {kRawTtlMaxS, kRawTtlMaxS + 1, UINT64_MAX});
+    // Short ones are left to the vocabulary, because the model may not know the time.
+    if (AtBoundary()) return boundaries().Number<uint64_t>(kLastingTtlS, UINT64_MAX, kRawTtlMaxS);
     return DrawNumberOf(random_, {0, kLastingTtlS, 2 * kLastingTtlS});
   }
   // These two are the exception: a time limit of 1 ms would fail every attempt, and most waits for a lock take 1 s.
-  if (name == "max_execution_duration_ms") return DrawNumberOf(random_, {0, 0, 60'000, UINT64_MAX});
+  if (name == "max_execution_duration_ms") return random_.Chance(0.5) ? 0 : boundaries().Number<uint64_t>(60'000);
   if (name == "wait_timeout" && (!AtBoundary() || random_.Chance(0.8))) return DrawNumberOf(random_, {UINT64_MAX, 1});
-  if (AtBoundary()) {
-    return DrawNumberOf(random_, {0, 1, INT32_MAX, UINT32_MAX, INT64_MAX, uint64_t{1} << 63, UINT64_MAX});
-  }
+  if (AtBoundary()) return boundaries().Number<uint64_t>();
   if (name == "index") return random_.Below(keys_.size());
   if (name.ends_with("limit")) return DrawNumberOf(random_, {1, 2, 3, 100, 100});
-  if (name.find("bytes") != std::string::npos) return DrawNumberOf(random_, {0, 0, 0, 1, 8, 255, 256, 600});
+  if (name.find("bytes") != std::string::npos) return random_.Chance(0.4) ? 0 : ValueSize();
   return random_.Below(4);
 }
 
@@ -191,7 +198,7 @@ uint64_t RequestGenerator::EnumOf(const Field& field) {
 /// Never a valid timestamp that somebody else may have started at: requests can end a transaction in a whole region.
 uint64_t RequestGenerator::StartTimestamp(bool of_any) {
   const bool at_boundary = AtBoundary();
-  if (at_boundary && random_.Chance(0.5)) return DrawNumberOf(random_, {0, kUnissuedTimestamp, UINT64_MAX});
+  if (at_boundary && random_.Chance(0.5)) return boundaries().TimestampBeside(0);
   return StartOf(at_boundary || of_any ? transactions_[random_.Below(transactions_.size())] : current());
 }
 
@@ -206,7 +213,7 @@ uint64_t RequestGenerator::TimestampOf(std::string_view name) {
   const uint64_t start = StartOf(current());
   if (AtBoundary()) {
     if (random_.Chance(0.5)) return DrawOneOf(random_, vocabulary_.timestamps);
-    return DrawNumberOf(random_, {0, start, kUnissuedTimestamp, UINT64_MAX - 1, UINT64_MAX});
+    return boundaries().TimestampBeside(start);
   }
   if (name.ends_with("for_update_ts")) {
     if (random_.Chance(0.15)) return AfterStart(kCommitSpan);
@@ -228,7 +235,7 @@ uint64_t RequestGenerator::TimestampOf(std::string_view name) {
 
 /// In milliseconds: mostly such that the lock just expires within the episode's timestamps, or just does not.
 uint64_t RequestGenerator::LockTtl() {
-  if (AtBoundary()) return DrawNumberOf(random_, {0, INT64_MAX, UINT64_MAX});
+  if (AtBoundary()) return boundaries().Number<uint64_t>();
   const uint64_t age = PhysicalMs(Timestamp(vocabulary_.timestamps.back())) - PhysicalMs(Timestamp(StartOf(current())));
   return DrawNumberOf(random_, {std::max<uint64_t>(age, 1) - 1, age, 3000});
 }
@@ -238,7 +245,8 @@ Bytes RequestGenerator::BytesOf(const Field& field, size_t index) {
   if (const auto named = vocabulary_.texts.find(name); named != vocabulary_.texts.end() && !AtBoundary()) {
     return DrawOneOf(random_, named->second);
   }
-  if (field.type() == Field::TYPE_STRING && name != "cf") return AtBoundary() ? "text" : "";
+  if (field.type() == Field::TYPE_STRING && name != "cf")
+    return AtBoundary() ? boundaries().Name(kGeneratedTextBytesMax) : "";
   if (name.ends_with("value")) return ValueOf(name);
   if (NameIsOneOf(name, {"start_key", "start", "begin"})) return BoundOf(!reverse_);
   if (NameIsOneOf(name, {"end_key", "end", "range_end"})) return BoundOf(reverse_);
@@ -246,8 +254,9 @@ Bytes RequestGenerator::BytesOf(const Field& field, size_t index) {
     return KeyOf(name, index);
   }
   if (!AtBoundary()) return name == "cf" && random_.Chance(0.5) ? DrawOneOf(random_, vocabulary_.families) : "";
-  if (field.type() == Field::TYPE_STRING) return "text";
-  return DrawOneOf(random_, std::array<Bytes, 3>{"raft", "\xff\xfe\"\n", Bytes(257, '\x80')});
+  if (name == "cf" && random_.Chance(0.3)) return "raft";  // It exists, but not for clients.
+  return field.type() == Field::TYPE_STRING ? boundaries().Name(kGeneratedTextBytesMax)
+                                            : boundaries().Text(kGeneratedTextBytesMax);
 }
 
 Bytes RequestGenerator::KeyOf(std::string_view name, size_t index) {
@@ -268,11 +277,15 @@ Bytes RequestGenerator::BoundOf(bool lower) {
   return random_.Chance(0.3) ? key + '\0' : key;
 }
 
+size_t RequestGenerator::ValueSize() {
+  return random_.Chance(0.35) ? 8 : boundaries().Number<size_t>(0, kGeneratedTextBytesMax, kInlineValueBytesMax);
+}
+
 /// Values that are not empty differ from each other, as far as their size allows.
 Bytes RequestGenerator::ValueOf(std::string_view name) {
   if (name == "previous_value") return DrawOneOf(random_, values_);
   Bytes value(1, static_cast<char>('0' + values_.size()));
-  value.resize(DrawOneOf(random_, kGeneratedValueSizes), '.');
+  value.resize(ValueSize(), '.');
   return values_.emplace_back(std::move(value));
 }
 

@@ -15,13 +15,9 @@
 #include "api/proto/kvrpcpb.pb.h"
 #include "runtime/base/bytes.h"
 #include "runtime/base/random.h"
+#include "workloads/boundaries.h"
 
 namespace orrery {
-
-/// No placement driver has issued this timestamp, or any above it.
-inline constexpr uint64_t kUnissuedTimestamp = uint64_t{1} << 62;
-/// The longest TTL of a raw key, in seconds.
-inline constexpr uint64_t kRawTtlMaxS = uint64_t{100} * 366 * 24 * 3600;
 
 /// The few keys and timestamps that the requests of one episode share, so that they interact.
 struct RequestVocabulary {
@@ -46,7 +42,8 @@ struct RequestVocabulary {
   std::map<std::string, std::vector<Bytes>> texts = {};
   /// Boundary values for all integers, whatever their role. With any, some contexts also get a write name.
   std::vector<uint64_t> boundary_numbers = {};
-  bool forges = false;  ///< The routing fields take boundary values too, and any field may be absent.
+  bool forges = false;       ///< The routing fields take boundary values too, and any field may be absent.
+  Probes* probes = nullptr;  ///< Counts the boundary values, if it is not null.
 };
 
 /// Fills any protobuf request by reflection. A field's name selects its role (key, bound, start timestamp, TTL), and
@@ -71,6 +68,8 @@ class RequestGenerator {
   void Learn(uint64_t timestamp);
 
   const RequestVocabulary& vocabulary() const { return vocabulary_; }
+  /// Whether the latest request has a boundary value.
+  bool has_boundary() const { return has_boundary_; }
 
   /// Whether Fill leaves that field unset in requests for a model.
   static bool Skips(const google::protobuf::FieldDescriptor& field);
@@ -87,7 +86,8 @@ class RequestGenerator {
     uint64_t chosen_commit = 0;
   };
 
-  bool AtBoundary() { return random_.Chance(boundary_share_); }
+  bool AtBoundary();
+  Boundaries boundaries() { return Boundaries(random_, vocabulary_.probes); }
   const Transaction& current() const { return transactions_[current_]; }
   uint64_t StartOf(const Transaction& transaction) const { return vocabulary_.timestamps[transaction.position]; }
   std::vector<Bytes> DrawKeys();
@@ -106,6 +106,7 @@ class RequestGenerator {
   Bytes BytesOf(const Field& field, size_t index);
   Bytes KeyOf(std::string_view name, size_t index);
   Bytes BoundOf(bool lower);
+  size_t ValueSize();
   Bytes ValueOf(std::string_view name);
 
   Random random_;
@@ -118,21 +119,12 @@ class RequestGenerator {
 
   // Of the request that is being filled.
   double boundary_share_ = 0;
+  bool has_boundary_ = false;
   bool reverse_ = false;
   bool locks_pessimistically_ = false;
   std::vector<Bytes> keys_;
   std::span<const Bytes> borders_;
   int depth_ = 0;  ///< How many messages are being filled, one within the other.
 };
-
-/// Draws one element uniformly. Requires: `values` is not empty.
-template <class Values>
-auto DrawOneOf(Random& random, const Values& values) {
-  return *std::next(std::begin(values), static_cast<ptrdiff_t>(random.Below(std::size(values))));
-}
-
-inline uint64_t DrawNumberOf(Random& random, std::initializer_list<uint64_t> values) {
-  return DrawOneOf(random, values);
-}
 
 }  // namespace orrery

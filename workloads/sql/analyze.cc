@@ -6,11 +6,16 @@
 
 #include "workloads/sql/query.h"
 
+#include "workloads/boundaries.h"
+
 namespace orrery::sql {
 namespace {
 
 constexpr int64_t kAnalyzeRequestType = 104;
 constexpr Column kAnalyzedColumns[] = {kCount, kWeight, kPrice, kName, kSpan};
+// The limits of docs/use/sql.md.
+constexpr int64_t kAnalyzedBucketsMax = 10'000;
+constexpr int64_t kAnalyzedSamplesMax = 1'000'000;
 constexpr int32_t kSketchDepth = 2;
 constexpr int32_t kSketchWidth = 16;
 /// The columns of Source::kByName before the row id.
@@ -114,14 +119,21 @@ Status CheckColumns(int64_t samples, const std::vector<Bytes>& answers, const st
 
 }  // namespace
 
-Query DrawAnalyze(const Table& table, Random random) {
-  const auto set_sizes = [&random](auto& part) {
-    part.set_bucket_size(random.Between(1, 8));
+Query DrawAnalyze(const Table& table, Random random, Probes& probes) {
+  Query query;
+  Boundaries boundaries(random, &probes);
+  const auto size = [&](int64_t ordinary_max, int64_t least, int64_t greatest) {
+    if (!boundaries.IsDue()) return random.Between(1, ordinary_max);
+    const auto drawn = boundaries.Number<int64_t>(-1, INT64_MAX, greatest);
+    query.is_invalid |= drawn < least || drawn > greatest;
+    return drawn;
+  };
+  const auto set_sizes = [&size](auto& part) {
+    part.set_bucket_size(size(8, 1, kAnalyzedBucketsMax));
     part.set_cmsketch_depth(kSketchDepth);
     part.set_cmsketch_width(kSketchWidth);
   };
   tipb::AnalyzeReq request;
-  Query query;
   if (random.Chance(0.4)) {
     request.set_tp(tipb::TypeIndex);
     set_sizes(*request.mutable_idx_req());
@@ -133,8 +145,8 @@ Query DrawAnalyze(const Table& table, Random random) {
     request.set_tp(tipb::TypeColumn);
     tipb::AnalyzeColumnsReq& columns = *request.mutable_col_req();
     set_sizes(columns);
-    columns.set_sample_size(random.Between(1, 30));
-    columns.set_sketch_size(random.Between(1, 30));
+    columns.set_sample_size(size(30, 0, kAnalyzedSamplesMax));
+    columns.set_sketch_size(size(30, 0, kAnalyzedSamplesMax));
     *columns.add_columns_info() = InfoOf(kId);
     for (const Column column : kAnalyzedColumns) *columns.add_columns_info() = InfoOf(column);
     query.computation.ranges = {table.RangeOf(Source::kTable)};

@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "runtime/base/assert.h"
+#include "workloads/boundaries.h"
 
 namespace orrery::sql {
 namespace {
@@ -244,7 +245,12 @@ Expression ExpressionDrawer::DrawComparison(int depth) {
   const Type type = DrawType();
   const bool padded = type == Type::kText && random_.Chance(0.5);
   const Expression left = DrawOperand(type, depth);
-  const Expression right = DrawOperand(type == Type::kUnsigned && random_.Chance(0.5) ? Type::kInt : type, depth);
+  const Type other = type == Type::kUnsigned && random_.Chance(0.5) ? Type::kInt : type;
+  Expression right = DrawOperand(other, depth);
+  // A comparison cannot overflow, so its constants may be extreme.
+  Boundaries boundaries(random_);
+  if (other == Type::kInt && boundaries.IsDue()) right = Constant(other, boundaries.Number<int64_t>());
+  if (other == Type::kReal && boundaries.IsDue()) right = Constant(other, boundaries.Real(true));
   const auto compare = [relation, padded](const Row& v) {
     const Cell a = padded ? WithoutPadding(v[0]) : v[0];
     const Cell b = padded ? WithoutPadding(v[1]) : v[1];

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <set>
 
+#include "workloads/boundaries.h"
 #include "workloads/sql/expression.h"
 #include "workloads/sql/query.h"
 
@@ -13,7 +14,6 @@ namespace {
 constexpr int64_t kDagRequestType = 103;
 /// Truncation is a warning, and the statement is a SELECT.
 constexpr uint64_t kSelectFlags = 2 | 32;
-constexpr int32_t kErrorOutOfMemory = 1038;
 constexpr int32_t kErrorOutOfRange = 1690;
 constexpr int kExpressionDepth = 2;
 constexpr uint64_t kRangesMax = 3;
@@ -206,10 +206,7 @@ Result<std::vector<Row>> ReturnedRows(const Plan& plan, const std::vector<Bytes>
     tipb::SelectResponse response;
     if (!response.ParseFromString(answer)) return Status(StatusCode::kCorruption, "a malformed SelectResponse");
     if (response.error().code() == kErrorOutOfRange) return std::vector<Row>{OutOfRangeMarker()};
-    if (response.has_error()) {
-      const bool refused = response.error().code() == kErrorOutOfMemory;
-      return Status(refused ? StatusCode::kTooLarge : StatusCode::kCorruption, response.error().msg());
-    }
+    if (response.has_error()) return Status(StatusCode::kCorruption, response.error().msg());
     ORRERY_ASSIGN_OR_RETURN(std::vector<Row> part, DecodeRows(response, plan.types, plan.zone_offset));
     std::ranges::move(part, std::back_inserter(rows));
   }
@@ -228,17 +225,18 @@ Status CheckSelect(const Plan& plan, const std::vector<Bytes>& answers, const st
 }
 
 /// Up to kRangesMax ranges of row ids. They may begin before the first row, and end behind the last.
-std::vector<int64_t> DrawBorders(uint64_t rows, Random& random) {
+std::vector<int64_t> DrawBorders(uint64_t rows, Random& random, Boundaries& boundaries) {
   std::set<int64_t> drawn;
   for (uint64_t left = 2 * random.Below(kRangesMax + 1); left > 0; --left) {
-    drawn.insert(random.Between(-1, static_cast<int64_t>(rows) + 1));
+    drawn.insert(boundaries.NumberOr<int64_t>(random.Between(-1, static_cast<int64_t>(rows) + 1)));
   }
   return {drawn.begin(), std::next(drawn.begin(), std::ssize(drawn) / 2 * 2)};
 }
 
 }  // namespace
 
-Query DrawSelect(const Table& table, uint64_t rows, bool all_columns, Random random) {
+Query DrawSelect(const Table& table, uint64_t rows, bool all_columns, Random random, Probes& probes) {
+  Boundaries boundaries(random, &probes);
   enum Shape : uint8_t { kAll, kFirst, kTop, kGroups };
   constexpr Shape kShapes[] = {kAll, kAll, kFirst, kTop, kTop, kGroups, kGroups};
   const Shape shape = kShapes[random.Below(std::size(kShapes))];
@@ -251,7 +249,7 @@ Query DrawSelect(const Table& table, uint64_t rows, bool all_columns, Random ran
   if (random.Chance(0.5)) plan.request.set_encode_type(tipb::TypeChunk);
   if (all_columns && random.Chance(0.3)) plan.source = random.Chance(0.7) ? Source::kByName : Source::kBySerial;
   plan.columns = all_columns ? ColumnsOf(plan.source) : std::vector{kCount, kAdded, kId};
-  if (plan.source == Source::kTable) plan.borders = DrawBorders(rows, random);
+  if (plan.source == Source::kTable) plan.borders = DrawBorders(rows, random, boundaries);
   plan.backwards = random.Chance(0.4);
   plan.overflows = plan.source != Source::kBySerial && shape != kFirst && random.Chance(0.05);
   ExpressionDrawer drawer(plan.columns, zone.offset, random.Split("expressions"));
@@ -263,17 +261,18 @@ Query DrawSelect(const Table& table, uint64_t rows, bool all_columns, Random ran
   } else {
     AddWhere(plan, drawer.DrawCondition(kExpressionDepth));
   }
-  if (shape == kFirst) AddLimit(plan, random.Below(kLimitMax + 1));
-  if (shape == kTop) AddOrderBy(plan, random.Below(kLimitMax + 1), drawer, random);
+  if (shape == kFirst) AddLimit(plan, boundaries.NumberOr<uint64_t>(random.Below(kLimitMax + 1)));
+  if (shape == kTop) AddOrderBy(plan, boundaries.NumberOr<uint64_t>(random.Below(kLimitMax + 1)), drawer, random);
   if (shape == kGroups) AddGroupBy(plan, drawer, random);
   for (uint32_t offset = 0; offset < plan.types.size(); ++offset) plan.request.add_output_offsets(offset);
-  Query query{.computation = {.type = kDagRequestType,
-                              .data = plan.request.SerializeAsString(),
-                              .ranges = {},
-                              .page_rows = shape == kAll ? random.Below(kPageRowsMax) : 0,
-                              .reverse = plan.backwards},
-              .text = fmt::format("{} (UTC{:+} s{})", plan.text, zone.offset, plan.backwards ? ", backwards" : ""),
-              .check = {}};
+  Query query{
+      .computation = {.type = kDagRequestType,
+                      .data = plan.request.SerializeAsString(),
+                      .ranges = {},
+                      .page_rows = shape == kAll ? boundaries.NumberOr<uint64_t>(random.Below(kPageRowsMax)) : 0,
+                      .reverse = plan.backwards},
+      .text = fmt::format("{} (UTC{:+} s{})", plan.text, zone.offset, plan.backwards ? ", backwards" : ""),
+      .check = {}};
   for (size_t i = 0; i < plan.borders.size(); i += 2) {
     query.computation.ranges.push_back({table.RowKey(plan.borders[i]), table.RowKey(plan.borders[i + 1])});
     query.text += fmt::format(" [{}, {})", plan.borders[i], plan.borders[i + 1]);

@@ -6,6 +6,7 @@
 
 #include "runtime/base/probe.h"
 #include "runtime/runtime.h"
+#include "workloads/refusals.h"
 #include "workloads/sql/query.h"
 #include "workloads/values.h"
 
@@ -95,11 +96,20 @@ Status SqlWorkload::Compare(WorkloadClient& client, Random random, Deadline dead
   // The queries come first, so that they are the ones that meet locks.
   std::vector<std::pair<sql::Query, std::vector<Bytes>>> answered;
   for (uint64_t i = 0; i < kQueriesPerRead; ++i) {
-    sql::Query query = uses_all_columns_ && random.Chance(0.2)
-                           ? sql::DrawAnalyze(table, random.Split(i))
-                           : sql::DrawSelect(table, options().keys, uses_all_columns_, random.Split(i));
-    ORRERY_ASSIGN_OR_RETURN(std::vector<Bytes> answers,
-                            client.transactions->At(now).Compute(query.computation, deadline));
+    const bool analyzes = uses_all_columns_ && random.Chance(0.2);
+    Probes& probes = client.runtime.probes;
+    sql::Query query = analyzes ? sql::DrawAnalyze(table, random.Split(i), probes)
+                                : sql::DrawSelect(table, options().keys, uses_all_columns_, random.Split(i), probes);
+    Result<std::vector<Bytes>> computed = client.transactions->At(now).Compute(query.computation, deadline);
+    if (query.is_invalid && computed.code() == StatusCode::kInvalidArgument) {
+      ORRERY_PROBE(probes, "workload.sql.boundary_rejected");
+      continue;
+    }
+    ORRERY_ASSIGN_OR_RETURN(std::vector<Bytes> answers, std::move(computed));
+    if (query.is_invalid) return Report(query.text + " was served, although it exceeds a limit");
+    for (const Bytes& answer : answers) {
+      if (!analyzes) ORRERY_RETURN_IF_ERROR(SqlRefusalIn(client, answer));
+    }
     answered.emplace_back(std::move(query), std::move(answers));
   }
   const Computation::Range range = table.RangeOf(sql::Source::kTable);
@@ -120,7 +130,6 @@ Status SqlWorkload::Compare(WorkloadClient& client, Random random, Deadline dead
   }
   for (const auto& [query, answers] : answered) {
     const Status checked = query.check(answers, rows);
-    if (checked.code() == StatusCode::kTooLarge) return checked;
     if (!checked.ok()) return Report(fmt::format("{} at timestamp {}: {}", query.text, now.value(), checked.message()));
     if (answers.size() > 1) ORRERY_PROBE(client.runtime.probes, "workload.sql.several_answers");
   }

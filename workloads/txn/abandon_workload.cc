@@ -7,6 +7,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "workloads/boundaries.h"
 #include "workloads/values.h"
 
 namespace orrery {
@@ -14,7 +15,7 @@ namespace {
 
 /// The last usable ones, far from those that tenants get.
 constexpr uint32_t kAbandonKeyspaces[] = {kKeyspaceMax - 2, kKeyspaceMax - 1};
-constexpr uint64_t kAbandonTtlsMs[] = {1000, 3'600'000, UINT64_MAX};
+constexpr uint64_t kAbandonTtlMs = 1000;
 /// Transactions start up to so far in the past, so that the safe point reaches them while faults still happen.
 constexpr uint64_t kAbandonAgeMaxMs = 10'000;
 /// Their logical part is from here on, which keeps them apart from the timestamps that were given out then.
@@ -65,12 +66,13 @@ void AbandonWorkload::Run(WorkloadClient& client, const Operation& operation) {
                                         .secondary = options_.key_prefix + NumberedKey("abandon-secondary", number)});
   const uint64_t age_ms = std::min(1 + draw.Below(kAbandonAgeMaxMs), PhysicalMs(*now));
   const uint64_t logical = kAbandonFirstLogical + abandoned_.size() % kAbandonFirstLogical;
-  const ManualTransaction txn{.regions = client.transactions->regions(),
-                              .keyspace = record.keyspace,
-                              .start = MakeTimestamp(PhysicalMs(*now) - age_ms, logical),
-                              .primary = record.primary,
-                              .ttl_ms = kAbandonTtlsMs[draw.Below(std::size(kAbandonTtlsMs))],
-                              .min_commit = now->Next()};
+  const ManualTransaction txn{
+      .regions = client.transactions->regions(),
+      .keyspace = record.keyspace,
+      .start = MakeTimestamp(PhysicalMs(*now) - age_ms, logical),
+      .primary = record.primary,
+      .ttl_ms = draw.Chance(0.25) ? kAbandonTtlMs : Boundaries(draw, &client.runtime.probes).Number<uint64_t>(),
+      .min_commit = now->Next()};
   const auto stage = static_cast<Stage>(draw.Below(static_cast<uint64_t>(Stage::kCount)));
   const Status status = RunUpTo(stage, client, txn, record, deadline);
   if (status.code() == StatusCode::kConflict) {

@@ -4,6 +4,8 @@
 #include <set>
 #include <vector>
 
+#include "runtime/runtime.h"
+#include "workloads/boundaries.h"
 #include "workloads/txn/abort_audit.h"
 #include "workloads/txn/protocol_client.h"
 #include "workloads/txn/version_ledger.h"
@@ -32,6 +34,7 @@ class LedgerWorkload : public Workload {
     Deadline deadline;
 
     uint64_t number() const { return ValueNumber(client.index, operation.ordinal); }
+    Boundaries boundaries() { return Boundaries(draw, &client.runtime.probes); }
   };
   /// A transaction and its entries in the ledger and the audit.
   struct Tracked {

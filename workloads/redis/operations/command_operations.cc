@@ -182,10 +182,13 @@ Result<bool> CommandOperations::Publish(const Access& access, RedisLink& publish
       transacts ? publisher.Transact(commands, access.deadline) : publisher.Exchange(commands, access.deadline);
   const bool local = publisher.visit.address() == subscriber.visit.address();
   bool missed = false;
+  Status outcome = replies.status();
   for (size_t i = 0; i < texts.size(); ++i) {
-    if (discards || replies.code() == StatusCode::kTimeout) {
+    const Status error = replies.ok() && !transacts && !discards ? RedisRefusalIn((*replies)[i]) : replies.status();
+    if (outcome.ok()) outcome = error;
+    if (discards || error.code() == StatusCode::kTimeout) {
       invariant.OnNotPublished(texts[i]);
-    } else if (replies.ok()) {
+    } else if (error.ok()) {
       const RedisAnswer& reply = (*replies)[i];
       if (reply.kind != RedisAnswer::Kind::kNumber) return UnexpectedReply("PUBLISH", reply);
       if (reply.number == 0) ORRERY_PROBE(access.client.runtime.probes, "redis.channel.subscriber_unreachable");
@@ -193,7 +196,7 @@ Result<bool> CommandOperations::Publish(const Access& access, RedisLink& publish
       invariant.OnPublished(texts[i], reply.number, local);
     }
   }
-  if (!replies.ok()) return replies.status();
+  ORRERY_RETURN_IF_ERROR(outcome);
   return missed;
 }
 
@@ -254,7 +257,7 @@ Status CommandOperations::PlayScript(const Access& access, uint64_t id, Random& 
   for (const ScriptedCommand& command : script) {
     if (command.reply.empty()) continue;
     ORRERY_ASSIGN_OR_RETURN(const RedisAnswer reply, visit.TakeAnswer(access.deadline));
-    if (command.MayBeRefusedWith(reply)) return reply.Outcome();
+    ORRERY_RETURN_IF_ERROR(RedisRefusalIn(reply, command.need));
     if (command.Accepts(reply) || !script_violation_.empty()) continue;
     script_violation_ = DescribeRedisWords(command.words) + " returned '" + Printable(reply.ToString()) +
                         "', expected '" + Printable(command.reply) + "'";

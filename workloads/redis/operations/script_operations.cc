@@ -152,7 +152,7 @@ Status ScriptOperations::ReplaceAndCallElsewhere(const Access& access, RedisVisi
   ORRERY_RETURN_IF_ERROR(visit.Ask({"FUNCTION", "DELETE", name}, access.deadline).status());
   ORRERY_RETURN_IF_ERROR(other.Send({{"FCALL_RO", name, "0"}}, access.deadline));
   ORRERY_ASSIGN_OR_RETURN(const RedisAnswer reply, other.TakeAnswer(access.deadline));
-  ORRERY_RETURN_IF_ERROR(ClusterErrorIn(reply));
+  ORRERY_RETURN_IF_ERROR(RedisRefusalIn(reply));
   Require(reply.text.starts_with("ERR Function not found"),
           "the deleted function " + name + " returned " + reply.ToString());
   return Status::Ok();
