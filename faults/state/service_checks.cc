@@ -38,13 +38,12 @@ bool HasRawWrites(StoreData& data) {
 
 /// Returns how many requests and pins may keep writes paused.
 size_t CheckBackups(const Inspection& at) {
-  const std::optional<BackupService>& backups = at.layers.services.backups_;
-  if (!backups) return 0;
-  const RawPins& pins = backups->pins_;
+  const BackupService& backups = at.layers.services.backups_;
+  const RawPins& pins = backups.pins_;
   at.rules.Held("backup-pins", pins.held_.size(), pins.expiring_.running() ? 1 : 0);
   at.rules.Derived("backup-pin-index", pins.ids_.size(), pins.held_.size());
   const auto is_open = [](const auto& entry) { return !entry.second.confirmed; };
-  return backups->region_requests_.count() + static_cast<size_t>(std::ranges::count_if(pins.held_, is_open));
+  return backups.region_requests_.count() + static_cast<size_t>(std::ranges::count_if(pins.held_, is_open));
 }
 
 void CheckFeeds(const Inspection& at) {
@@ -101,7 +100,7 @@ void CheckServices(const Inspection& at) {
   if (const std::optional<FeedService>& feeds = services.feeds_) {
     CheckReadBudget(at, "feed-read-budget", feeds->read_budget_, feeds->requests_.count());
   }
-  const size_t backup_requests = services.backups_ ? services.backups_->requests_.count() : 0;
+  const size_t backup_requests = services.backups_.requests_.count();
   if (data.admission().bytes() > 0 && raw_requests + txn_requests + backup_requests == 0) {
     at.rules.Held("admitted-bytes", data.admission().bytes(), HasRawWrites(data) ? 1 : 0);
   }
