@@ -187,17 +187,30 @@ TEST_CASE("Redis executor: a choice of what to cache holds from where it runs, a
 }
 
 TEST_CASE("Redis executor: a write between a script's read and the registration of its key is announced") {
+  bool changes_group = false;
+  SUBCASE("of a string") {}
+  SUBCASE("of a stream's groups") {
+    changes_group = true;
+  }
+  const Bytes count_groups =
+      fmt::format("return string.rep('ab', {}) .. #redis.call('xinfo', 'groups', 'k')", kLongReplyBytes / 2);
   LeaderScene scene;
   Finalize(scene);
   scene.Tell([&] {
     RedisVisit cached = ConnectWithCache(scene, scene.follower);
     RedisVisit writer = scene.Connect(scene.leader);
+    if (changes_group) REQUIRE(scene.Ask(writer, {{"XADD", "k", "1-1", "a", "1"}}) == "1-1");
     int stale = 0;
     for (int round = 1; round <= 30; ++round) {
       // The parts of the reply keep the two apart.
-      REQUIRE(cached.Send({LongScript("")}, scene.In()).ok());
+      REQUIRE(
+          cached.Send({changes_group ? RedisWords{"EVAL", count_groups, "1", "k"} : LongScript("")}, scene.In()).ok());
       scene.Sleep(microseconds(500 * round));
-      REQUIRE(scene.Ask(writer, {{"INCR", "k"}}) == std::to_string(round));
+      if (changes_group) {
+        REQUIRE(scene.Ask(writer, {{"XGROUP", "CREATE", "k", std::to_string(round), "0"}}) == "OK");
+      } else {
+        REQUIRE(scene.Ask(writer, {{"INCR", "k"}}) == std::to_string(round));
+      }
       std::string reply = scene.Reply(cached);
       while (reply.starts_with("[invalidate")) reply = scene.Reply(cached);
       scene.Sleep(seconds(2));

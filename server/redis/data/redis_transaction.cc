@@ -223,8 +223,9 @@ Result<std::optional<RedisRecord>> RedisTransaction::Decode(const Bytes& place, 
     if (relies && record->changed != start.value()) CommitBefore(record->ends_ms());
   }
   if (listed_reads_ != nullptr) {
-    if (const auto listed = listed_reads_->find(place); listed != listed_reads_->end())
-      listed->second = record->changed;
+    // A change to a stream's groups keeps its version, so no version shows that what was read of it is still current.
+    const uint64_t version = record->type == RedisType::kStream ? UINT64_MAX : record->changed;
+    if (const auto listed = listed_reads_->find(place); listed != listed_reads_->end()) listed->second = version;
   }
   return std::optional(std::move(record).value());
 }
