@@ -19,6 +19,12 @@ Status NativeRefusalIn(const WorkloadClient& client, const Status& status, std::
   return code == StatusCode::kVersionMismatch && may_be_too_new ? status : Status::Ok();
 }
 
+bool LacksMemory(const WorkloadClient& client, const Status& status) {
+  const ClusterObserver* cluster = client.observer;
+  return status.code() == StatusCode::kTooLarge &&
+         (cluster == nullptr || cluster->WasMemoryShort() || cluster->Injections("server.txn.coprocessor_memory") > 0);
+}
+
 bool IsWithoutEffect(const errorpb::Error& error) {
   return error.has_not_leader() || error.has_epoch_not_match() || error.has_key_not_in_region() ||
          error.has_region_not_found() || error.has_mismatch_peer_id() || error.has_store_not_match() ||
@@ -38,8 +44,8 @@ Status SqlRefusalIn(WorkloadClient& client, const Bytes& answer) {
   constexpr int32_t kErrorOutOfMemory = 1038;
   tipb::SelectResponse response;
   if (!response.ParseFromString(answer) || response.error().code() != kErrorOutOfMemory) return Status::Ok();
-  if (client.observer != nullptr && !client.observer->WasMemoryShort()) return Status::Ok();
-  return client.Explain(RefusalCause::kNoMemory, {StatusCode::kTooLarge, response.error().msg()});
+  const Status refusal(StatusCode::kTooLarge, response.error().msg());
+  return LacksMemory(client, refusal) ? client.Explain(RefusalCause::kNoMemory, refusal) : Status::Ok();
 }
 
 }  // namespace orrery

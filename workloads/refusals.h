@@ -23,6 +23,8 @@ struct WorkloadClient;
 /// `method` that every release has, it must not ask for an upgrade.
 Status NativeRefusalIn(const WorkloadClient& client, const Status& status,
                        std::optional<RpcMethod> method = std::nullopt);
+/// Whether `status` refuses a read that does not fit into a store's memory, and the cluster may have reason for that.
+bool LacksMemory(const WorkloadClient& client, const Status& status);
 /// Whether this region error promises that the attempt had no effect, apart from portions of a range, which a retry
 /// completes.
 bool IsWithoutEffect(const errorpb::Error& error);

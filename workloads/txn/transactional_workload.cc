@@ -10,6 +10,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "workloads/admin/cluster_observer.h"
+#include "workloads/refusals.h"
 #include "workloads/txn/lock_lifetime.h"
 #include "workloads/values.h"
 
@@ -141,12 +142,7 @@ Status TransactionalWorkload::TransactSurely(WorkloadClient& client, Micros micr
 }
 
 void TransactionalWorkload::CountRead(WorkloadClient& client, const Status& status) {
-  // A computation that does not fit into a store's memory.
-  const ClusterObserver* cluster = client.observer;
-  if (status.code() == StatusCode::kTooLarge &&
-      (cluster == nullptr || cluster->WasMemoryShort() || cluster->Injections("server.txn.coprocessor_memory") > 0)) {
-    return outcomes().Count(client, OperationOutcome::Refused(RefusalCause::kNoMemory));
-  }
+  if (LacksMemory(client, status)) return outcomes().Count(client, OperationOutcome::Refused(RefusalCause::kNoMemory));
   outcomes().Count(client, client.ExplainIfTooOld(status, OperationDeadline(client)));
 }
 
