@@ -12,6 +12,20 @@ EtcdLessor::EtcdLessor(const EtcdState& state, Instant now, Random ids) : ids_(i
   for (const auto& [lease, ttl] : state.leases()) Renew(lease, ttl, now);
 }
 
+void EtcdLessor::TakeBack(const EtcdState& state, Instant now) {
+  std::map<int64_t, Instant> known = std::exchange(revoked_, {});
+  known.merge(std::exchange(deadlines_, {}));
+  by_deadline_.clear();
+  for (const auto& [lease, ttl] : state.leases()) {
+    if (const auto kept = known.find(lease); kept == known.end()) {
+      Renew(lease, ttl, now);
+    } else {
+      deadlines_.insert(*kept);
+      by_deadline_.emplace(kept->second, lease);
+    }
+  }
+}
+
 void EtcdLessor::Renew(int64_t lease, int64_t ttl, Instant now) {
   Instant& deadline = deadlines_[lease];
   by_deadline_.erase({deadline, lease});
@@ -20,6 +34,7 @@ void EtcdLessor::Renew(int64_t lease, int64_t ttl, Instant now) {
 }
 
 void EtcdLessor::Revoke(int64_t lease, EtcdDraft& draft) {
+  revoked_.try_emplace(lease, deadlines_.at(lease));
   by_deadline_.erase({deadlines_.at(lease), lease});
   deadlines_.erase(lease);
   draft.Revoke(lease);

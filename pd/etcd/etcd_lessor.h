@@ -12,7 +12,7 @@
 namespace orrery {
 
 /// Grants, renews and ends etcd's leases during one PD leadership. Their deadlines use the leader's monotonic clock,
-/// and are not in the log. It assumes that every draft passed to it takes effect: if one does not, make a new lessor.
+/// and are not in the log. Each draft that it has worked on must be followed by OnCommitted or TakeBack.
 class EtcdLessor {
  public:
   /// Every lease of `state` restarts with its full TTL. `ids` generates lease ids, and must not repeat the values of an
@@ -26,6 +26,10 @@ class EtcdLessor {
   Status Execute(const etcdcallpb::Call& call, Instant now, EtcdDraft& draft, etcdcallpb::Reply& reply);
   /// Revokes the lease with the earliest deadline. Requires: there is a lease. Suspends like YieldAfterWork.
   void ExpireNext(EtcdDraft& draft);
+  void OnCommitted() { revoked_.clear(); }
+  /// The last draft has not taken effect. The leases of `state` keep their deadlines, also those that the draft has
+  /// revoked, and all others are forgotten. Does not suspend.
+  void TakeBack(const EtcdState& state, Instant now);
 
  private:
   Status Grant(const etcdserverpb::LeaseGrantRequest& request, Instant now, EtcdDraft& draft,
@@ -38,6 +42,7 @@ class EtcdLessor {
   Random ids_;
   std::map<int64_t, Instant> deadlines_;
   std::set<std::pair<Instant, int64_t>> by_deadline_;
+  std::map<int64_t, Instant> revoked_;  ///< The deadlines of the leases that the present draft has revoked.
 };
 
 }  // namespace orrery

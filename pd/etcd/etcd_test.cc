@@ -92,6 +92,23 @@ class EtcdScene {
   EtcdLessor lessor_{state, now, Random(1)};
 };
 
+TEST_CASE("EtcdLessor: a batch that is not committed neither prolongs a lease nor leaves one behind") {
+  EtcdScene scene;
+  scene.Ask("grant { ID: 1 TTL: 5 }");
+  scene.Ask("grant { ID: 2 TTL: 20 }");
+  EtcdLessor lessor(scene.state, Instant(), Random(1));
+  const Instant later = Instant() + seconds(6);
+  EtcdDraft lost(scene.state, 0);
+  lessor.ExpireNext(lost);
+  etcdcallpb::Reply reply;
+  REQUIRE(lessor.Execute(FromText<etcdcallpb::Call>("grant { ID: 3 TTL: 5 }"), later, lost, reply).ok());
+  lessor.TakeBack(scene.state, later);
+  CHECK(lessor.next_expiry() == Instant() + seconds(5));
+  EtcdDraft next(scene.state, 0);
+  lessor.ExpireNext(next);
+  CHECK(lessor.next_expiry() == Instant() + seconds(20));
+}
+
 etcdcallpb::Call DrawEtcdCall(Random& random, int64_t revision) {
   const std::string key = "key: '" + std::string(1, static_cast<char>('a' + random.Below(5))) + "' ";
   const std::string lease = std::to_string(random.Below(3));

@@ -94,15 +94,17 @@ Instant EtcdLeader::OldestArrival() const {
 }
 
 void EtcdLeader::Run() {
-  const Random ids = runtime_.random.Split("etcd leases").Split(term_.value());
-  for (uint64_t attempt = 0;; ++attempt) {
-    EtcdLessor& lessor = lessor_.emplace(machine_of_().etcd(), runtime_.clock.Now(), ids.Split(attempt));
+  const Random ids = runtime_.random.Split("etcd leases").Split(term_.value()).Split(0);
+  EtcdLessor& lessor = lessor_.emplace(machine_of_().etcd(), runtime_.clock.Now(), ids);
+  while (true) {
     for (Result<bool> worked = RunBatch(lessor); worked.ok(); worked = RunBatch(lessor)) {
+      lessor.OnCommitted();
       if (!*worked)
         (void)submitted_.AwaitUntil(Deadline::At(lessor.next_expiry()),
                                     [this] { return !queue_.empty() || !renewals_.empty(); });
     }
     runtime_.scheduler.SleepFor(kEtcdRetryPause);
+    lessor.TakeBack(machine_of_().etcd(), runtime_.clock.Now());
   }
 }
 
