@@ -38,7 +38,7 @@ orrery_library(orrery_server
     health/damage_repair.cc health/unfinished_work.cc store/damage/replica_comparer.cc store/damage/scrubber.cc
     store/backup/backup_reads.cc store/backup/backup_service.cc store/backup/backup_writes.cc store/backup/pages.cc
     store/backup/raw_pins.cc
-    join/dialer.cc join/directory.cc join/find_place.cc join/founding.cc join/founding_mark.cc join/id_choice.cc
+    node/start_sequence.cc join/dialer.cc join/directory.cc join/find_place.cc join/founding.cc join/founding_mark.cc join/id_choice.cc
     etcd/etcd_member.cc etcd/etcd_service.cc etcd/etcd_watch_service.cc
     feed/watch_events.cc feed/watch_service.cc store/feed/feed_service.cc store/feed/lock_pusher.cc
     store/feed/quiet_confirmation.cc

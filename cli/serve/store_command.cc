@@ -39,10 +39,10 @@
 #include "runtime/runtime.h"
 #include "server/join/find_place.h"
 #include "server/node.h"
+#include "server/node/start_sequence.h"
 #include "server/redis/cluster/door_name.h"
 #include "server/store/duplicate_search.h"
 #include "server/version.h"
-#include "storage/damage_record.h"
 #include "storage/data_format.h"
 
 namespace orrery::cli {
@@ -229,13 +229,7 @@ Status CheckIdIsFree(const ClusterConfig& cluster, const StoreConfig& config, co
   return is_free;
 }
 
-/// The result of a store that has run, rather than failed to start.
-struct StoreEnding {
-  bool starts_again = false;  ///< It has ended over damage that a new start may repair.
-  Status refusal = {};        ///< Not ok: the cluster may have refused its directory or its address.
-};
-
-Status RunStoreOnce(const ClusterConfig& cluster, const StoreArguments& arguments, StoreEnding& ending) {
+Status RunStoreOnce(const ClusterConfig& cluster, const StoreArguments& arguments, StartSequence& sequence) {
   ORRERY_ASSIGN_OR_RETURN(StoreConfig config, ConfigOf(cluster, arguments));
   ORRERY_RETURN_IF_ERROR(CheckRoles(config, arguments));
   if (arguments.only_pd) config.stores_data = false;
@@ -273,24 +267,13 @@ Status RunStoreOnce(const ClusterConfig& cluster, const StoreArguments& argument
   WarnOfOpenPorts(process->runtime().log, config, options);
   if (lacks_tikv_address) ORRERY_RETURN_IF_ERROR(RememberTikvAddress(config, options.data_directory));
   ORRERY_ASSIGN_OR_RETURN(Runtime* const client, process->AddClient(SearchOptions(cluster, config.store)));
-  const auto has = [&](const char* name) {
+  sequence.BeforeStore(config, [directory = options.data_directory](const char* name) {
     std::error_code absent;
-    return std::filesystem::exists(options.data_directory + "/" + name, absent);
-  };
-  const bool had_given_up = has(kOpenQuarantine);
-  // A store that is known to be damaged and does not open ends for good: its supervisor decides when to try again.
-  bool is_news = !has(kDamageFile);
-  config.on_directory_open = [&is_news, earlier = config.on_directory_open] {
-    is_news = true;
-    return earlier ? earlier() : Status::Ok();
-  };
+    return std::filesystem::exists(directory + "/" + name, absent);
+  });
   const Status status =
       process->Run([&](Runtime& runtime) { return CreateNode(runtime, config, *client, options.listen_address); });
-  is_news |= !had_given_up && has(kOpenQuarantine);
-  ending.starts_again = status.code() == StatusCode::kCorruption && config.RebuildsIfDamaged() && is_news &&
-                        has(kDamageFile) && !process->stop_requested();
-  const bool is_refusal = status.code() == StatusCode::kConflict || status.code() == StatusCode::kAlreadyExists;
-  if (is_refusal && !process->stop_requested()) ending.refusal = status;
+  sequence.AfterStore(status, process->stop_requested());
   return status.Wrap("data directory " + options.data_directory);
 }
 
@@ -385,23 +368,33 @@ Result<joining::Place> FindOwnPlace(const StoreSettings& settings, const Status&
 
 /// `id` is set once it is known.
 Status RunStore(const StoreArguments& given, uint64_t& id) {
-  constexpr std::chrono::seconds kRestartPause(1);
   TakeAllDescriptors();
-  StoreEnding ending;
+  StartSequence sequence(Joins(given));
+  StoreSettings settings;
+  Status status;
   while (true) {
-    ORRERY_ASSIGN_OR_RETURN(StoreSettings settings, LoadStoreSettings(given));
-    if (!settings.join.empty()) {
-      const Result<joining::Place> place = FindOwnPlace(settings, ending.refusal);
-      if (!place.ok()) return place.code() == StatusCode::kCancelled ? Status::Ok() : place.status();
-      settings.TakePlace(*place);
-      id = settings.arguments.id;
+    switch (sequence.TakeStep()) {
+      case StartSequence::Step::kFindPlace: {
+        ORRERY_ASSIGN_OR_RETURN(settings, LoadStoreSettings(given));
+        const Result<joining::Place> place = FindOwnPlace(settings, sequence.refusal());
+        if (!place.ok()) return place.code() == StatusCode::kCancelled ? Status::Ok() : place.status();
+        settings.TakePlace(*place);
+        id = settings.arguments.id;
+        sequence.OnPlaceFound();
+        break;
+      }
+      case StartSequence::Step::kRunStore:
+        if (!Joins(given)) {
+          ORRERY_ASSIGN_OR_RETURN(settings, LoadStoreSettings(given));
+        }
+        status = RunStoreOnce(settings.cluster, settings.arguments, sequence);
+        break;
+      case StartSequence::Step::kPause:
+        Print(stderr, "orrery: store {} starts again after {}\n", id, status.ToString());
+        std::this_thread::sleep_for(StartSequence::kRestartPause);
+        break;
+      case StartSequence::Step::kEnd: return status;
     }
-    ending = {};
-    Status status = RunStoreOnce(settings.cluster, settings.arguments, ending);
-    if (!settings.join.empty() && !ending.refusal.ok()) continue;
-    if (!ending.starts_again) return status;
-    Print(stderr, "orrery: store {} starts again after {}\n", id, status.ToString());
-    std::this_thread::sleep_for(kRestartPause);
   }
 }
 

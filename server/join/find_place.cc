@@ -204,8 +204,13 @@ class PlaceSearch {
     IdChoice choice(line, *cluster, stores, options_.address);
     ORRERY_RETURN_IF_ERROR(choice.Look());
     if (options_.insisted.valid()) return Insist(choice);
-    ORRERY_ASSIGN_OR_RETURN(const StoreId store, choice.ChooseId());
+    ORRERY_ASSIGN_OR_RETURN(const StoreId store, ChooseId(choice));
     return choice.PlaceOf(store);
+  }
+
+  Result<StoreId> ChooseId(IdChoice& choice) const {
+    ORRERY_ASSIGN_OR_RETURN(const StoreId store, choice.ChooseId());
+    return options_.planned_id.valid() && store != choice.OwnerOfAddress() ? options_.planned_id : store;
   }
 
   Result<Place> Insist(IdChoice& choice) const {
@@ -316,7 +321,7 @@ class PlaceSearch {
 
   Result<Place> BeginAnew(IdChoice& choice, const Place& old) {
     ORRERY_RETURN_IF_ERROR(CheckMayDiscard(choice, old));
-    ORRERY_ASSIGN_OR_RETURN(const StoreId store, choice.ChooseId());
+    ORRERY_ASSIGN_OR_RETURN(const StoreId store, ChooseId(choice));
     Place place = choice.PlaceOf(store);
     Status status;
     runtime_.offload.Run(Lane::kBackground,

@@ -25,6 +25,8 @@ struct JoinOptions {
   /// Not ok: the store has just exited with this kConflict or kAlreadyExists.
   Status refusal = {};
   StoreOptions store = {};
+  /// For simulations, which name their stores in advance. If it is valid, it takes the place of a newly issued id.
+  StoreId planned_id = {};
 };
 
 /// Finds the cluster and the id of the store in the runtime's data directory, and leaves the directory so that
