@@ -1,5 +1,6 @@
 #include "server/node/store_protocols.h"
 
+#include "api/known_methods.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/runtime.h"
 #include "server/node/store_services.h"
@@ -40,7 +41,7 @@ StoreProtocols::StoreProtocols(StoreServices& services, const bool& stopping)
               .cluster_page = cluster_page_,
               .stopping = stopping}) {
   AddNodeMetrics(services.metrics(), node_parts_);
-  if (config_.version_max > kFirstClusterVersion) {
+  if (KnowsMethod(config_.version_max, ClusterMethod::kHistory)) {
     history_.emplace(ProcessHistory::Parts{
         .runtime = runtime_,
         .server = services.server(),

@@ -281,7 +281,7 @@ void StoreServices::ServeFeeds() {
 }
 
 void StoreServices::FollowAccessPolicy() {
-  if (!driver_ || config_.version_max == kFirstClusterVersion) return;
+  if (!driver_ || !Has(config_.version_max, Feature::kUsers)) return;
   data_.policy().RegisterAt(server_, driver_->pd());
   if (data_.access() != nullptr) policy_follower_ = data_.policy().Follow(driver_->pd());
 }

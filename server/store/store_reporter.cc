@@ -1,6 +1,7 @@
 #include "server/store/store_reporter.h"
 
 #include "api/cluster_api.h"
+#include "api/known_methods.h"
 #include "server/store/version_gate.h"
 
 namespace orrery {
@@ -22,7 +23,7 @@ Status StoreReporter::RegisterWithVersion(const Registration& store, const Direc
 }
 
 Status StoreReporter::Register(const Registration& store, const Directory& directory, Deadline deadline) {
-  if (config_.version_max == kFirstClusterVersion) return pd_.Register(store, deadline);
+  if (!KnowsMethod(config_.version_max, ClusterMethod::kRegisterStore)) return pd_.Register(store, deadline);
   Status status = RegisterWithVersion(store, directory, deadline);
   if (status.code() != StatusCode::kVersionMismatch) return status;
   status = pd_.Register(store, deadline);
@@ -43,7 +44,7 @@ Result<StoreOrders> StoreReporter::Report(const StoreReport& report, Deadline de
 Result<StoreOrders> StoreReporter::ReportStore(const StoreReport& report, Deadline deadline) {
   // Release 0.1.0 would average capacities with the zeros of its own stores.
   const StoreReport old_form{.life = report.life, .replicas = report.replicas, .leaders = report.leaders};
-  if (config_.version_max == kFirstClusterVersion) return pd_.Report(old_form, deadline);
+  if (!KnowsMethod(config_.version_max, ClusterMethod::kReportStore)) return pd_.Report(old_form, deadline);
   clusterpb::ReportStoreRequest request;
   request.set_report(EncodePd(report));
   request.set_disk_slow(report.disk_slow);
