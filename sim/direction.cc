@@ -10,13 +10,19 @@ namespace {
 constexpr size_t kCopiesMax = 64;
 }  // namespace
 
-Direction::Direction(WorldCore& core, Link& link, int side, SimNode& from, SimNode& to)
+Direction::Direction(WorldCore& core, Link& link, int side, const LinkEnd& from, const LinkEnd& to)
     : core_(core),
       link_(link),
       side_(side),
-      from_(from),
-      to_(to),
-      actor_(core.ActorOf(from.actor().name + ">" + to.actor().name)) {}
+      from_(from.machine),
+      to_(to.machine),
+      from_id_(from.id),
+      to_id_(to.id),
+      actor_(core.ActorOf(from_.actor().name + ">" + to_.actor().name)) {}
+
+bool Direction::IsReceiverUp() const {
+  return to_.up() && to_.boot()->id == to_id_;
+}
 
 Direction::~Direction() {
   core_.queue.Cancel(this);
@@ -94,7 +100,8 @@ void Direction::Hand(Channel channel, Bytes payload) {
   WorldCore* core = &core_;
   SimNode* from = &from_;
   SimNode* to = &to_;
-  to_.Deliver([core, from, to, channel, bytes = std::move(payload)]() mutable {
+  if (!IsReceiverUp()) return;
+  to_.Deliver([core, from, to, sender = from_id_, channel, bytes = std::move(payload)]() mutable {
     Receiver* receiver = to->boot()->network.ReceiverOf(channel);
     if (receiver == nullptr) return;
     uint64_t content = HashCombine(from->actor().hash, static_cast<uint64_t>(channel));
@@ -106,7 +113,7 @@ void Direction::Hand(Channel channel, Bytes payload) {
           EventKind::kDelivery, to->boot()->actor,
           fmt::format("from {} channel {} {} bytes", from->actor().name, static_cast<int>(channel), bytes.size()));
     }
-    receiver->OnMessage(Endpoint{from->id(), 0}, std::move(bytes));
+    receiver->OnMessage(Endpoint{sender, 0}, std::move(bytes));
   });
 }
 

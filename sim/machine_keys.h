@@ -20,6 +20,8 @@ class MachineKeys {
   /// For a process that starts; as EncryptedRuntime::Open.
   Result<std::unique_ptr<encryption::EncryptedRuntime>> Boot(const Runtime& below);
   const encryption::Options& options() const { return options_; }
+  /// For the next boot: the keys of a directory that is put back, as options() returned them when it was copied.
+  void PutBack(const encryption::Options& options) { options_ = options; }
   /// The content of a file of `disk` that is stored as `stored`. Nullopt if its header is damaged. It counts as no
   /// operation.
   std::optional<Bytes> ContentOf(const SimDisk& disk, ByteView stored) const;

@@ -62,7 +62,8 @@ void SimProcess::Exit(Status reason) {
 }
 
 NodeBoot::NodeBoot(WorldCore& core, SimNode& machine, uint64_t number)
-    : actor(core.ActorOf(fmt::format("{}/boot{}", machine.actor().name, number))),
+    : id(machine.id()),
+      actor(core.ActorOf(fmt::format("{}/boot{}", machine.actor().name, number))),
       scheduler(core.stacks, &core.fiber_rank),
       domain(scheduler, actor.name),
       probes(core.choices, machine.id(), actor.hash, core.probe_hits, core.bends, core.ended_sites),

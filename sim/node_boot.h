@@ -85,6 +85,7 @@ class NodeBoot {
   SimNode& sim_node() { return node_; }
   uint64_t number() const { return number_; }
 
+  NodeId id;  ///< On the network: the machine's, unless World::RunAs has changed it.
   Actor& actor;
   Scheduler scheduler;
   Domain domain;

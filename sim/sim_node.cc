@@ -381,7 +381,7 @@ void SimNode::FinishExit() {
   const Status reason = *boot_->process.reason();
   core_.Record(EventKind::kExit, boot_->actor, static_cast<uint64_t>(reason.code()));
   if (core_.tracing()) core_.TraceEvent(EventKind::kExit, boot_->actor, reason.ToString());
-  core_.exits.push_back(NodeExit{id_, boots_, Duration(core_.now()), reason});
+  core_.exits.push_back(NodeExit{id_, boots_, Duration(core_.now()), reason, stop_requested_at_.has_value()});
   EndBoot(CrashKind::kProcessKill, true);
 }
 

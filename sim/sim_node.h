@@ -37,7 +37,7 @@ class SimNode final : public NodeContext {
   const Actor& actor() const { return actor_; }
   const NodeOptions& options() const { return options_; }
   SimDisk& disk() { return *disk_; }
-  const MachineKeys& keys() const { return keys_; }
+  MachineKeys& keys() { return keys_; }
   NodeClock& clock() { return clock_; }
   NodeBoot* boot() { return boot_.get(); }
   uint64_t boots() const { return boots_; }

@@ -51,6 +51,20 @@ const MachineKeys& World::KeysOf(NodeId node) const {
   return Find(*core_, node).keys();
 }
 
+MachineKeys& World::KeysOf(NodeId node) {
+  return Find(*core_, node).keys();
+}
+
+void World::RunAs(NodeId machine, NodeId id) {
+  SimNode& own = *core_->nodes.at(machine);
+  core_->network->Route(id, machine);
+  if (own.up()) own.boot()->id = id;
+}
+
+NodeId World::MachineOf(NodeId node) const {
+  return core_->network->MachineOf(node);
+}
+
 void World::SetFactory(NodeId node, NodeFactory factory) {
   Find(*core_, node).SetFactory(std::move(factory));
 }

@@ -69,6 +69,12 @@ class World {
   void AddNode(NodeId node, NodeFactory factory, NodeOptions options = {});
   /// From the next boot on (another version of the code, another configuration).
   void SetFactory(NodeId node, NodeFactory factory);
+  /// The process that is starting on `machine` has the id `id` on the network, instead of the machine's own. As after a
+  /// real handshake, connections to any other id of the machine are refused. From now on `id` names this machine in
+  /// every function here. If the machine is down, only that happens. Requires: the process has sent nothing yet.
+  void RunAs(NodeId machine, NodeId id);
+  /// The machine that `node` names: the last one that has run as it, or else itself.
+  NodeId MachineOf(NodeId node) const;
   /// Gives the node a certificate: its messages and streams arrive with this identity. TLS itself is not simulated.
   void SetIdentity(NodeId node, PeerIdentity identity);
   /// Requires: !IsUp(node).
@@ -137,6 +143,7 @@ class World {
   const std::string& NameOf(NodeId node) const;
   SimDisk& DiskOf(NodeId node);
   const MachineKeys& KeysOf(NodeId node) const;
+  MachineKeys& KeysOf(NodeId node);
   /// The Node of the current boot, for tests that know its type; nullptr if down.
   Node* NodeOf(NodeId node);
   /// The Runtime of the current boot. Requires: IsUp(node).

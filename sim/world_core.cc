@@ -82,7 +82,7 @@ void WorldCore::RecordFault(WorldFault fault, Actor& actor, uint64_t content, st
 }
 
 SimNode* WorldCore::FindNode(NodeId node) const {
-  const auto found = nodes.find(node);
+  const auto found = nodes.find(network->MachineOf(node));
   return found == nodes.end() ? nullptr : found->second.get();
 }
 

@@ -83,6 +83,7 @@ class WorldCore {
   void RecordFault(WorldFault fault, Actor& actor, uint64_t content, std::string_view text);
   void CountFault(WorldFault fault) { ++faults[static_cast<size_t>(fault)]; }
 
+  /// The machine that has this id, or has last run as it (World::RunAs). Null if there is none.
   SimNode* FindNode(NodeId node) const;
   void FillStack() const;
   void FlushOutputs() const;

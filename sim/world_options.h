@@ -103,10 +103,11 @@ using DiskCrashChooser = std::function<std::optional<DiskCrash>(NodeId node, Dis
 
 /// A node has ended itself (Process::Exit).
 struct NodeExit {
-  NodeId node;
+  NodeId node;  ///< The machine.
   uint64_t boot = 0;
   Duration at{};
   Status reason;
+  bool was_asked_to_stop = false;
 };
 
 /// 2026-01-01.

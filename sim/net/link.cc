@@ -28,9 +28,9 @@ class Link::Call final : public Event {
   int64_t at_ = 0;
 };
 
-Link::Link(WorldCore& core, SimNode& a, SimNode& b)
+Link::Link(WorldCore& core, const LinkEnd& a, const LinkEnd& b)
     : core_(core),
-      actor_(core.ActorOf(a.actor().name + "-" + b.actor().name)),
+      actor_(core.ActorOf(a.machine.actor().name + "-" + b.machine.actor().name)),
       connect_(std::make_unique<Call>(core, [this] { TryEstablish(); })),
       silence_(std::make_unique<Call>(core, [this] { Reset(WorldFault::kSilence); })) {
   directions_[0] = std::make_unique<Direction>(core, *this, 0, a, b);
@@ -98,7 +98,7 @@ void Link::TryEstablish() {
   SimNode& target = node(1 - initiator_);
   if (timed_out) return FailConnecting();
   if (cut || !target.powered()) return connect_->At(actor_, connect_until_);
-  if (!target.up()) return FailConnecting();  // Refused.
+  if (!direction(initiator_).IsReceiverUp()) return FailConnecting();  // Refused.
   state_ = State::kOpen;
   for (int side = 0; side < 2; ++side) {
     open_[static_cast<size_t>(side)] = true;
@@ -167,9 +167,9 @@ void Link::Tell(int side, bool connected_before) {
   const uint64_t boot = boots_[static_cast<size_t>(side)];
   const uint64_t epoch = epoch_;
   // An event of its own, for this may be called while another node's turn runs.
-  core_.After(actor_, core_.now(), [this, me, peer, boot, epoch, connected_before] {
+  core_.After(actor_, core_.now(), [this, side, me, peer, boot, epoch, connected_before] {
     if (!me->up() || me->boots() != boot) return;
-    me->Deliver([this, me, peer, epoch, connected_before] {
+    me->Deliver([this, side, me, peer, epoch, connected_before] {
       // Once it has sent on a newer connection, "nothing has left" would be a lie about those messages.
       const bool may_have_left = connected_before || epoch_ != epoch;
       if (may_have_left && !connected_before) me->CountLeft(1);
@@ -178,7 +178,7 @@ void Link::Tell(int side, bool connected_before) {
         core_.TraceEvent(EventKind::kDisconnect, me->boot()->actor,
                          fmt::format("{} {}", may_have_left ? "from" : "could not connect to", peer->actor().name));
       }
-      me->boot()->network.TellEnd(Endpoint{peer->id(), 0}, may_have_left);
+      me->boot()->network.TellEnd(Endpoint{direction(1 - side).from_id(), 0}, may_have_left);
     });
   });
 }

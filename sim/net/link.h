@@ -14,14 +14,23 @@ namespace orrery::sim {
 class Link;
 class SimNode;
 
+/// One end of a link: a machine, and the id of the processes on it that take part.
+struct LinkEnd {
+  SimNode& machine;
+  NodeId id;
+};
+
 /// Messages on their way from one node to another: first-in first-out; only the head is in the event queue.
 class Direction final : public Event {
  public:
-  Direction(WorldCore& core, Link& link, int side, SimNode& from, SimNode& to);
+  Direction(WorldCore& core, Link& link, int side, const LinkEnd& from, const LinkEnd& to);
   ~Direction() override;
 
   SimNode& from() { return from_; }
   SimNode& to() { return to_; }
+  NodeId from_id() const { return from_id_; }
+  /// Whether the process that runs at the far end has the id that this way leads to.
+  bool IsReceiverUp() const;
   int side() const { return side_; }  ///< Of the sender in the link.
   Link& link() { return link_; }
   Actor& actor() { return actor_; }
@@ -81,6 +90,8 @@ class Direction final : public Event {
   const int side_;
   SimNode& from_;
   SimNode& to_;
+  const NodeId from_id_;
+  const NodeId to_id_;
   Actor& actor_;
   std::deque<Message> on_the_way_;
   std::vector<Copy> copies_;
@@ -97,7 +108,7 @@ class Link {
  public:
   enum class State : uint8_t { kClosed, kConnecting, kOpen, kClosing };
 
-  Link(WorldCore& core, SimNode& a, SimNode& b);
+  Link(WorldCore& core, const LinkEnd& a, const LinkEnd& b);
   ~Link();
 
   Direction& direction(int side) { return *directions_[static_cast<size_t>(side)]; }

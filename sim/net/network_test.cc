@@ -41,6 +41,33 @@ TEST_CASE("Network: messages of one connection arrive in order, whatever their s
   CHECK(test.Arrived(kB) == sent);
 }
 
+TEST_CASE("Network: a process that runs under another id is reached by that id only") {
+  RecorderWorld test(2);
+  const NodeId other(77);
+  test.world.Restart(kB, CrashKind::kProcessKill);
+  test.world.RunAs(kB, other);
+  test.world.RuntimeOf(kA).addresses.Set(other, "node2:1");
+  test.Send(kA, kB, "for the machine's id");
+  test.Send(kA, other, "for the other id");
+  test.Send(other, kA, "from the other id");
+  test.world.RunFor(seconds(1));
+  CHECK(test.Arrived(kB) == std::vector<std::string>{"for the other id"});
+  CHECK(test.recordings[kA].failed_connects == std::vector{kB});
+  CHECK(test.recordings[kA].arrivals.at(0).from == other);
+
+  const RuleId rule = test.world.Partition({kA}, {kB});
+  CHECK_FALSE(test.world.Reachable(kA, other));
+  test.world.Heal(rule);
+  test.world.Restart(kB, CrashKind::kProcessKill);
+  test.world.RunFor(seconds(1));
+  test.Send(kA, other, "too late");
+  test.Send(kA, kB, "again");
+  test.world.RunFor(seconds(1));
+  CHECK(test.Arrived(kB) == std::vector<std::string>{"for the other id", "again"});
+  CHECK(test.recordings[kA].disconnects == std::vector{other});
+  CHECK(test.recordings[kA].failed_connects == std::vector{kB, other});
+}
+
 TEST_CASE("Network: a node reaches itself") {
   RecorderWorld test(1);
   SendNumbers(test, kA, kA, 0, 5);

@@ -25,7 +25,7 @@ bool NetworkRule::Covers(NodeId sender, NodeId receiver) const {
 bool SimNetwork::Waits(NodeId node) const {
   return std::any_of(links_.begin(), links_.end(), [node](const auto& entry) {
     const auto& [ends, link] = entry;
-    return (ends.first == node && link->Waits(0)) || (ends.second == node && link->Waits(1));
+    return (ends.first.first == node && link->Waits(0)) || (ends.second.first == node && link->Waits(1));
   });
 }
 
@@ -124,17 +124,22 @@ void SimNetwork::ApplyRules() {
 }
 
 Link* SimNetwork::FindLink(NodeId a, NodeId b) {
-  const auto found = links_.find(std::minmax(a, b));
+  const auto found = links_.find(std::minmax(End{MachineOf(a), a}, End{MachineOf(b), b}));
   return found == links_.end() ? nullptr : found->second.get();
 }
 
 Direction* SimNetwork::DirectionTo(SimNode& from, NodeId to) {
   SimNode* target = core_.FindNode(to);
   if (target == nullptr) return nullptr;
-  const bool from_is_first = from.id() <= to;
-  auto& link = links_[std::minmax(from.id(), to)];
+  const LinkEnd near{from, from.boot()->id};
+  const LinkEnd far{*target, to};
+  if (target == &from && to != near.id) return nullptr;  // A machine runs one process at a time.
+  const End near_key{from.id(), near.id};
+  const End far_key{target->id(), to};
+  const bool from_is_first = near_key <= far_key;
+  auto& link = links_[std::minmax(near_key, far_key)];
   if (link == nullptr) {
-    link = from_is_first ? std::make_unique<Link>(core_, from, *target) : std::make_unique<Link>(core_, *target, from);
+    link = from_is_first ? std::make_unique<Link>(core_, near, far) : std::make_unique<Link>(core_, far, near);
     ApplyRulesTo(link->direction(0));
     ApplyRulesTo(link->direction(1));
   }
@@ -143,9 +148,9 @@ Direction* SimNetwork::DirectionTo(SimNode& from, NodeId to) {
 
 void SimNetwork::OnDown(SimNode& node, CrashKind kind) {
   for (const auto& [ends, link] : links_) {
-    if (ends.first == node.id()) {
+    if (ends.first.first == node.id()) {
       link->OnDown(0, kind);
-    } else if (ends.second == node.id()) {
+    } else if (ends.second.first == node.id()) {
       link->OnDown(1, kind);
     }
   }
@@ -153,16 +158,16 @@ void SimNetwork::OnDown(SimNode& node, CrashKind kind) {
 
 void SimNetwork::OnBoot(SimNode& node) {
   for (const auto& [ends, link] : links_) {
-    if (ends.first == node.id()) {
+    if (ends.first.first == node.id()) {
       link->OnBoot(0);
-    } else if (ends.second == node.id()) {
+    } else if (ends.second.first == node.id()) {
       link->OnBoot(1);
     }
   }
 }
 
 Endpoint NodeNetwork::self() const {
-  return Endpoint{boot_.sim_node().id(), 0};
+  return Endpoint{boot_.id, 0};
 }
 
 void NodeNetwork::Send(Endpoint to, Channel channel, Bytes message) {
@@ -170,12 +175,15 @@ void NodeNetwork::Send(Endpoint to, Channel channel, Bytes message) {
   if (closed_) return;
   SimNode& node = boot_.sim_node();
   Direction*& way = ways_[to.node.value()];
-  if (way == nullptr) way = core_.network->DirectionTo(node, to.node);
+  // The id may have moved to another machine.
+  if (way == nullptr || way->to().id() != core_.network->MachineOf(to.node)) {
+    way = core_.network->DirectionTo(node, to.node);
+  }
   if (way == nullptr || to.shard != 0) return FailSend(to);
-  if (way->link().state() == Link::State::kClosed && to.node != node.id() && !boot_.addresses.Find(to.node))
+  if (way->link().state() == Link::State::kClosed && to.node != boot_.id && !boot_.addresses.Find(to.node))
     return FailSend(to);
   node.CountSent(message.size());
-  if (!core_.network->Passes(node.id(), to.node, channel, message)) {
+  if (!core_.network->Passes(node.id(), way->to().id(), channel, message)) {
     core_.CountFault(WorldFault::kLostMessage);
     return node.CountLeft(1);
   }

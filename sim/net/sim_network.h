@@ -54,18 +54,29 @@ class SimNetwork {
   /// Shows the message to the filters in force. False: it vanishes.
   bool Passes(NodeId from, NodeId to, Channel channel, Bytes& message);
 
-  /// The way from one node to another; made at first use. nullptr if there is no such node.
+  /// Connections to `id` lead to `machine` from now on.
+  void Route(NodeId id, NodeId machine) { routes_[id] = machine; }
+  NodeId MachineOf(NodeId id) const {
+    const auto route = routes_.find(id);
+    return route == routes_.end() ? id : route->second;
+  }
+
+  /// The way from a running process to another; made at first use. nullptr if no machine can answer as `to`.
   Direction* DirectionTo(SimNode& from, NodeId to);
   Link* FindLink(NodeId a, NodeId b);
   void OnDown(SimNode& node, CrashKind kind);
   void OnBoot(SimNode& node);
 
  private:
+  /// A machine, and the id of its process.
+  using End = std::pair<NodeId, NodeId>;
+
   void ApplyRules();
   void ApplyRulesTo(Direction& way);
 
   WorldCore& core_;
-  std::map<std::pair<NodeId, NodeId>, std::unique_ptr<Link>> links_;  ///< Smaller id first.
+  std::map<NodeId, NodeId> routes_;
+  std::map<std::pair<End, End>, std::unique_ptr<Link>> links_;  ///< The smaller end is first.
   std::map<uint64_t, NetworkRule> rules_;
   uint64_t last_rule_ = 0;
   /// The last message of each way that a filter has changed or dropped.

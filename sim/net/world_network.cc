@@ -18,6 +18,8 @@ std::string NamesOf(const WorldCore& core, const NodeSet& set) {
 }
 
 RuleId Add(WorldCore& core, WorldFault fault, NetworkRule rule) {
+  for (NodeId& node : rule.from) node = core.network->MachineOf(node);
+  for (NodeId& node : rule.to) node = core.network->MachineOf(node);
   const std::string from = NamesOf(core, rule.from);
   const std::string to = NamesOf(core, rule.to);
   const char* arrow = rule.both_ways ? "<->" : "->";
@@ -80,7 +82,7 @@ RuleId World::Filter(const NodeSet& from, const NodeSet& to, MessageFilter filte
 }
 
 bool World::Impaired(NodeId from, NodeId to) const {
-  return core_->network->Impaired(from, to);
+  return core_->network->Impaired(MachineOf(from), MachineOf(to));
 }
 
 void World::Heal(RuleId rule) {
@@ -93,7 +95,7 @@ void World::HealNetwork() {
 }
 
 bool World::Reachable(NodeId from, NodeId to) const {
-  return !core_->network->Blocked(from, to);
+  return !core_->network->Blocked(MachineOf(from), MachineOf(to));
 }
 
 bool World::AwaitsDeadProcess(NodeId client, NodeId server) const {
@@ -102,7 +104,7 @@ bool World::AwaitsDeadProcess(NodeId client, NodeId server) const {
 
 void World::ResetConnection(NodeId a, NodeId b) {
   if (Link* link = core_->network->FindLink(a, b)) link->Reset(WorldFault::kReset);
-  core_->streams->Reset(a, b);
+  core_->streams->Reset(MachineOf(a), MachineOf(b));
 }
 
 void World::OverflowQueue(NodeId from, NodeId to) {
