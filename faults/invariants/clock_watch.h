@@ -23,7 +23,17 @@ class ClockWatch final : public Invariant {
       : cluster_(cluster), shape_(cluster.shape()), invariant_(shape_.stores, cluster.world().wall_epoch()) {}
 
   const ClusterTime& cluster_time() const { return cluster_time_; }
+  void OnTimeSet(uint64_t time_ms) { invariant_.OnTimeSet(time_ms, cluster_.world().Now()); }
   void OnFault(const FaultEntry& fault) override { invariant_.OnFault(fault); }
+
+  /// For a cluster that follows that of `earlier` in one world: it may inherit its time, and the clocks stay as they
+  /// are.
+  void ContinueFrom(const ClockWatch& earlier) {
+    invariant_ = earlier.invariant_;
+    std::set<NodeId> voters;
+    for (const StoreId founder : cluster_.site().founders) voters.insert(NodeIdOf(founder));
+    invariant_.OnVoters(voters);
+  }
 
   void AfterEvent() override {
     store_times_ms_.clear();

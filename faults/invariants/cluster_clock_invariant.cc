@@ -27,6 +27,10 @@ void ClusterClockInvariant::OnVoters(const std::set<NodeId>& voters) {
   if (!voters.empty() && memberships_.insert(voters).second) UpdateBound();
 }
 
+void ClusterClockInvariant::OnTimeSet(uint64_t time_ms, Duration now) {
+  majority_ahead_ = std::max<Duration>(majority_ahead_, milliseconds(static_cast<int64_t>(time_ms) - epoch_ms_) - now);
+}
+
 void ClusterClockInvariant::OnFault(const FaultEntry& fault) {
   if (fault.kind == FaultKind::kClockDrift) drift_ppb_ = std::max(drift_ppb_, fault.amount);
   if (fault.kind != FaultKind::kWallStep) return;

@@ -19,6 +19,8 @@ class ClusterClockInvariant {
 
   /// From now on a majority of these counts, too: a store may go by any membership that it has applied.
   void OnVoters(const std::set<NodeId>& voters);
+  /// An operator has set the cluster's time to `time_ms` at the world's time `now`, as `orrery recover` does.
+  void OnTimeSet(uint64_t time_ms, Duration now);
   void OnFault(const FaultEntry& fault);
   /// `times_ms`: the cluster's time as the running stores know it at the world's time `now`. Empty while the
   /// invariant holds, else what is wrong.

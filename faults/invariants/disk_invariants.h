@@ -16,6 +16,9 @@ class DiskInvariants final : public Invariant {
   /// `cluster` outlives it.
   explicit DiskInvariants(SimCluster& cluster);
 
+  /// For a cluster that follows that of `earlier` in one world, and may inherit its directories.
+  void ContinueFrom(const DiskInvariants& earlier) { read_back_.ContinueFrom(earlier.read_back_); }
+
   void OnStoreAdded(StoreId store) override;
   void OnBoot(StoreId store, Runtime& runtime, StoreConfig& config) override;
   void AfterEvent() override;

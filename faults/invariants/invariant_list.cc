@@ -87,6 +87,7 @@ std::vector<InvariantRow> InvariantRows() {
        {{"not-caught-up", "While the faults are frozen, healthy replicas apply all that was committed before"},
         {"membership-kept", "A completed change of members stands until the operator begins another"},
         {"sound-store-kept", "A store gives up its data only if that is damaged"},
+        {"joining-keeps-place", "A machine that joins again gets the cluster and the id that it had"},
         {"repair-keeps-majority", "No store leaves for a repair while a region needs it"},
         {"stop-keeps-majority", "A store is allowed to stop only if every group has a majority without it"},
         {"unexplained-exit", "A store exits only if a fault has given it a reason"},

@@ -14,7 +14,13 @@ namespace orrery::faults {
 class StoreInspection final : public Invariant {
  public:
   /// `cluster` outlives it.
-  explicit StoreInspection(SimCluster& cluster) : world_(cluster.world()), oracle_(cluster.oracle()) {}
+  explicit StoreInspection(SimCluster& cluster)
+      : world_(cluster.world()),
+        oracle_(cluster.oracle()),
+        state_checker_(world_, oracle_, cluster.site().with_data.empty() ? &tracer_.ledger() : nullptr) {
+    // The tracer's copy of all locks and versions begins empty, which is wrong for a cluster that starts with data.
+    if (!cluster.site().with_data.empty()) tracer_.ExemptAllKeys();
+  }
 
   ClusterTracer& tracer() { return tracer_; }
 
@@ -38,7 +44,7 @@ class StoreInspection final : public Invariant {
   sim::World& world_;
   ClusterOracle& oracle_;
   ClusterTracer tracer_{world_, std::bind_front(&ClusterOracle::Break, &oracle_)};
-  StateChecker state_checker_{world_, oracle_, &tracer_.ledger()};
+  StateChecker state_checker_;
 };
 
 }  // namespace orrery::faults

@@ -28,6 +28,8 @@ class ReadBack final : public EngineWrapper {
   ReadBack& operator=(const ReadBack&) = delete;
 
   std::unique_ptr<Engine> Wrap(Runtime& runtime, const EngineOptions& options, std::unique_ptr<Engine> engine) override;
+  /// Takes over what `earlier` knows of the directories, for a cluster that follows its cluster in one world.
+  void ContinueFrom(const ReadBack& earlier) { directories_ = earlier.directories_; }
 
  private:
   /// The identity and the expected rows of one machine's data directory.

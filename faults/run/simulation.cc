@@ -138,8 +138,7 @@ class Simulation {
     probes_during_faults_ = world_.ProbeHits();
     nemesis_.Stop();
     if (plan_.loses_majority) {
-      failure_ = drill_.Run(
-          plan_.liveness_limit, [this] { cluster_.invariants().Get<ClockWatch>().AfterEvent(); }, &crashes_);
+      failure_ = drill_.Run(plan_.liveness_limit, &crashes_);
       return;
     }
     crashes_.Stop();

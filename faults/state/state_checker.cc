@@ -88,7 +88,9 @@ class StateChecker::State {
   /// Nothing unless the store serves.
   std::optional<NodeLayers> LayersOfStore(StoreId store) {
     Node* const node = world_.NodeOf(NodeIdOf(store));
-    return node == nullptr ? std::nullopt : LayersOf(*node);
+    const std::optional<NodeLayers> layers = node == nullptr ? std::nullopt : LayersOf(*node);
+    // Its machine may have joined again under a new id.
+    return layers && layers->data.config().store == store ? layers : std::nullopt;
   }
 
   /// Adopting a safe point leaves no trace in a log. Where nobody has looked, any leader may have adopted the latest.
