@@ -35,7 +35,7 @@ Result<UpgradeStatus> UpgradeWorkload::Show(Step& step) {
                           UpgradeClient(step.client.runtime, admin, step.client.pd).Show(step.deadline));
   ORRERY_RETURN_IF_ERROR(
       Require(requested_ || status.MayRollBack(), "a rollback is impossible without a finalization"));
-  if (status.version == kFirstClusterVersion) {
+  if (status.version < kClusterVersion) {
     ORRERY_RETURN_IF_ERROR(Require(!was_finalized, "the cluster version has fallen"));
     if (status.CheckReady().code() == StatusCode::kVersionMismatch) {
       ORRERY_PROBE(step.client.runtime.probes, "workload.upgrade.mixed_cluster");
@@ -67,6 +67,7 @@ Result<UpgradeStatus> UpgradeWorkload::Show(Step& step) {
 
 Status UpgradeWorkload::Finalize(Step& step) {
   requested_ = true;
+  ORRERY_PROBE(step.client.runtime.probes, "workload.upgrade.requested");
   AdminClient admin(step.client.runtime, *step.client.rpc, step.client.kv);
   ORRERY_RETURN_IF_ERROR(UpgradeClient(step.client.runtime, admin, step.client.pd).Finalize(step.deadline));
   finalized_ = true;

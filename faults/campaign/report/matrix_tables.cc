@@ -62,6 +62,8 @@ std::vector<MatrixFeature> ClientFeatures() {
 
 std::vector<MatrixFeature> ClusterFeatures() {
   return {
+      {.name = "joining", .probes = {"faults.store.started_by_joining"}},
+      {.name = "rejoining", .probes = {"faults.store.rejoined_blank"}},
       {.name = "splits", .probes = {"region.split.applied"}},
       {.name = "merges", .probes = {"region.merge.absorbed"}},
       {.name = "merge-rollback", .probes = {"region.merge.thawed"}},
