@@ -29,7 +29,8 @@ orrery_library(orrery_oracles
 orrery_library(orrery_faults
   SOURCES
     cluster/client_host.cc cluster/operation_feed.cc cluster/region_budget.cc cluster/answer_tap.cc cluster/sim_cluster.cc
-    cluster/sim_cluster_access.cc cluster/sim_cluster_compare.cc cluster/sim_cluster_damage.cc cluster/sim_cluster_placement.cc
+    cluster/cluster_operator.cc cluster/cluster_operator_compare.cc cluster/cluster_operator_founding.cc
+    cluster/cluster_shape.cc cluster/damage_ledger.cc cluster/machines.cc cluster/sim_cluster_placement.cc cluster/sim_dialer.cc
     cluster/sim_cluster_progress.cc cluster/steady_writer.cc
     inject/disk_crashes.cc inject/job_stalls.cc inject/procedure_watch.cc
     inject/anchor_watch.cc inject/fault_executor.cc inject/fault_executor_network.cc inject/fault_executor_node.cc
@@ -41,8 +42,8 @@ orrery_library(orrery_faults
     invariants/memory_invariant.cc invariants/slow_store_invariant.cc invariants/snapshot_cost_invariant.cc invariants/trouble_log.cc
     invariants/disk_invariants.cc invariants/invariant_list.cc invariants/stop_permit_invariant.cc
     history/application.cc history/archivist.cc history/feed_copy.cc history/history_drill.cc history/lineage.cc
-    joining/joining_drill.cc joining/machines.cc
-    recovery/backup_drill.cc recovery/offline_tool.cc recovery/recovered_cluster.cc recovery/recovery_drill.cc
+    joining/joined_cluster.cc joining/joining_drill.cc
+    recovery/backup_drill.cc recovery/offline_tool.cc recovery/later_cluster.cc recovery/recovery_drill.cc
     recovery/write_ledger.cc
     run/client_runner.cc run/client_setup.cc run/liveness_phases.cc run/determinism.cc run/findings.cc
     run/recording.cc run/replay_verdict.cc run/signature.cc run/simulation.cc run/simulation_report.cc

@@ -61,6 +61,8 @@ struct CapsuleCluster {
   bool finalized = false;            ///< The cluster version is raised at the founding (ClusterShape).
   bool loses_majority = false;       ///< The run ends with a RecoveryDrill. Needs `placement`.
   bool joins = false;                ///< The run ends with a JoiningDrill.
+  bool founded_by_joining = false;   ///< As FoundingShape::by_joining.
+  uint32_t first_version = 0;        ///< As FoundingShape::version.
   /// Every knob of the stores by name, as faults/scenario/knobs.h lists them. A knob that is left out is what
   /// DrawStoreOptions gives without drawing.
   std::map<std::string, int64_t, std::less<>> knobs;

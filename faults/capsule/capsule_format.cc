@@ -127,6 +127,8 @@ void WriteRun(Writer& out, const Capsule& capsule) {
   if (capsule.cluster.finalized) out.Line("finalized = {}", true);
   if (capsule.cluster.loses_majority) out.Line("loses_majority = {}", true);
   if (capsule.cluster.joins) out.Line("joins = {}", true);
+  if (capsule.cluster.founded_by_joining) out.Line("founded_by_joining = {}", true);
+  if (capsule.cluster.first_version != 0) out.Line("first_version = {}", capsule.cluster.first_version);
   if (capsule.cluster.slice_units != 0) out.Line("slice_units = {}", capsule.cluster.slice_units);
   if (capsule.cluster.encrypted) out.Line("encrypted = true");
   if (capsule.cluster.knobs.empty()) return;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "api/cluster_version.h"
 #include "api/pd/labels.h"
 #include "faults/capsule/capsule.h"
 #include "faults/capsule/capsule_check.h"
@@ -198,6 +199,12 @@ class CapsuleParser {
     cluster.encrypted = reader.Flag("encrypted", false);
     cluster.finalized = reader.Flag("finalized", false);
     cluster.joins = reader.Flag("joins", false);
+    cluster.founded_by_joining = reader.Flag("founded_by_joining", false);
+    if (cluster.founded_by_joining && (!cluster.placement || cluster.stores > kJoinedFoundersMax)) {
+      reader.Complain(reader.NodeOf("founded_by_joining"), "founded_by_joining",
+                      "needs placement and at most 3 stores");
+    }
+    cluster.first_version = reader.Number<uint32_t>("first_version", 0, 0, kClusterVersion - 1);
     cluster.loses_majority = reader.Flag("loses_majority", false);
     if (cluster.loses_majority && !cluster.placement) {
       reader.Complain(reader.NodeOf("loses_majority"), "loses_majority", "needs placement");

@@ -38,6 +38,7 @@ Capsule Sample() {
                      .lying_fsync = false,
                      .slow_founder = StoreId(1),
                      .slow_founder_factor = 1000,
+                     .first_version = 2,
                      .knobs = NamedKnobs(DrawStoreOptions(Random(1), true))};
   capsule.safety = nanoseconds(12'345'678'901);
   CapsuleWorkload registers{.name = "register", .options = {.clients = 2, .keys = 8}};

@@ -3,9 +3,8 @@
 #include <algorithm>
 
 #include "faults/cluster/sim_cluster.h"
-#include "runtime/base/probe.h"
 
-// Stores that are damaged or leave in a cluster with a placement driver, which has to repair the regions by itself.
+// Stores that leave in a cluster with a placement driver, which has to repair the regions by itself.
 
 namespace orrery::faults {
 namespace {
@@ -15,9 +14,9 @@ constexpr Duration kDownAfterMax = seconds(60);
 }  // namespace
 
 std::set<StoreId> SimCluster::Holders() const {
-  if (!shape_.placement) return members_;
+  if (!shape_.placement) return members();
   std::set<StoreId> holders(stores_.begin(), stores_.end());
-  for (const StoreId store : absent_) holders.erase(store);
+  for (const StoreId store : damage_.absent()) holders.erase(store);
   return holders;
 }
 
@@ -26,7 +25,7 @@ bool SimCluster::MayLeave(StoreId store) const {
   for (const StoreId leaves : leaving_) staying.erase(leaves);
   if (staying.erase(store) == 0) return false;
   std::set<uint64_t> hosts;
-  for (const StoreId stays : staying) hosts.insert(HostOf(stays));
+  for (const StoreId stays : staying) hosts.insert(HostOf(shape_, stays));
   return hosts.size() >= shape_.replicas();
 }
 
@@ -35,38 +34,14 @@ bool SimCluster::ReplacesDownStores() const {
 }
 
 void SimCluster::SwitchOff(StoreId store) {
-  ORRERY_ASSERT(shape_.placement);
-  world_.Crash(NodeIdOf(store), sim::CrashKind::kPowerLoss);
-  absent_.insert(store);
   leaving_.erase(store);
-  rotten_.erase(store);
-  rebuilding_.erase(store);
-  damaged_.insert(store);
-  budget_.OnReplicasLost(store);
-  oracle_.OnDiskLost(store);
-}
-
-bool SimCluster::TryShrink(RegionId region) {
-  if (!damaged_.empty()) return false;
-  budget_.OnShrinkAsked(region);
-  return true;
-}
-
-void SimCluster::LookAtRepairs() {
-  std::erase_if(damaged_, [this](StoreId store) {
-    if (rotten_.contains(store) || budget_.DataCountsOnLost(store)) return false;
-    // Only an operator takes an absent store out of the driver's group; the budget goes on counting it there.
-    if (!absent_.contains(store) && budget_.DriverCountsOnLost(store)) return false;
-    ++replaced_;
-    ORRERY_PROBE(world_.probes(), "faults.placement.repaired");
-    return true;
-  });
+  damage_.SwitchOff(store);
 }
 
 std::string SimCluster::Misplaced() const {
   for (const auto& [id, region] : oracle_.region_laws().regions()) {
     for (const RegionMember& member : region.members) {
-      if (!member.learner && !absent_.contains(member.life.store)) continue;
+      if (!member.learner && !damage_.absent().contains(member.life.store)) continue;
       return fmt::format("{} has a {} on store {}", ToString(region), member.learner ? "learner" : "voter",
                          member.life.store.value());
     }
@@ -74,9 +49,9 @@ std::string SimCluster::Misplaced() const {
     return fmt::format("{} has {} replicas of {}", ToString(region), region.members.size(), shape_.replicas());
   }
   const Region& group = oracle_.region_laws().driver_group();
-  for (const StoreId founder : members_) {
+  for (const StoreId founder : members()) {
     const RegionMember* member = group.MemberOn(founder);
-    if (absent_.contains(founder) || (member != nullptr && !member->learner)) continue;
+    if (damage_.absent().contains(founder) || (member != nullptr && !member->learner)) continue;
     return fmt::format("store {} has no vote in the placement driver's group", founder.value());
   }
   return "";

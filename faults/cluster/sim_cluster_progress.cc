@@ -7,17 +7,18 @@
 namespace orrery::faults {
 
 bool SimCluster::Whole() const {
-  const auto up = [&](StoreId store) { return world_.IsUp(NodeIdOf(store)); };
+  const auto up = [&](StoreId store) { return Runs(store); };
   const std::set<StoreId> holders = Holders();
-  return damaged_.empty() && leaving_.empty() && OperatorIdle() && std::all_of(holders.begin(), holders.end(), up);
+  return damaged().empty() && leaving_.empty() && OperatorIdle() && std::all_of(holders.begin(), holders.end(), up);
 }
 
 std::string SimCluster::WhyNotWhole() const {
   std::string why = OperatorIdle() ? "" : " operator busy;";
-  for (const StoreId store : damaged_) why += " store " + ToString(store) + " damaged;";
+  for (const StoreId store : damaged()) why += " store " + ToString(store) + " damaged;";
   for (const StoreId store : leaving_) why += " store " + ToString(store) + " not removed;";
   for (const StoreId store : Holders()) {
     if (!world_.IsUp(NodeIdOf(store))) why += " store " + ToString(store) + " down;";
+    if (machines_.IsSearching(store)) why += " store " + ToString(store) + " has not joined;";
   }
   return why;
 }
@@ -30,8 +31,8 @@ std::vector<RegionId> SimCluster::Regions() const {
 }
 
 std::set<StoreId> SimCluster::ReplicasOf(RegionId region) const {
-  std::set<StoreId> replicas = shape_.placement ? oracle_.ElectorateOf(region).members : members_;
-  for (const StoreId store : absent_) replicas.erase(store);
+  std::set<StoreId> replicas = shape_.placement ? oracle_.ElectorateOf(region).members : members();
+  for (const StoreId store : damage_.absent()) replicas.erase(store);
   return replicas;
 }
 
@@ -63,7 +64,7 @@ bool SimCluster::AllApplied(const Positions& positions) const {
 std::string_view SimCluster::Standstill(Duration patience) {
   const Positions committed = Committed();
   world_.RunFor(patience);
-  const auto up = [&](StoreId store) { return world_.IsUp(NodeIdOf(store)); };
+  const auto up = [&](StoreId store) { return Runs(store); };
   const std::set<StoreId> holders = Holders();
   if (!std::all_of(holders.begin(), holders.end(), up)) return "store-down";
   bool all_led = true;
@@ -74,7 +75,7 @@ std::string_view SimCluster::Standstill(Duration patience) {
     for (const StoreId store : ReplicasOf(region)) {
       const auto standing = oracle_.StandingOf(store, region).value_or(ClusterOracle::Standing());
       led = led || standing.leads;
-      if (damaged_.contains(store)) continue;  // It waits for the operator.
+      if (damaged().contains(store)) continue;  // It waits for the operator.
       installing = installing || standing.installing;
       behind = behind || standing.applied < position;
     }

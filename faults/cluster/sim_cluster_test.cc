@@ -13,9 +13,87 @@
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 #include "sim/world.h"
+#include "storage/damage_record.h"
 
 namespace orrery::faults {
 namespace {
+
+using StartStep = StartSequence::Step;
+
+/// The step that follows a store's exit. `before` and `after` are the files of its directory.
+StartStep StepAfterExit(bool joins, StatusCode exit, const std::set<std::string>& before = {},
+                        const std::set<std::string>& after = {}, bool opens = false, bool is_stopped = false) {
+  StartSequence sequence(joins);
+  if (joins) {
+    REQUIRE(sequence.TakeStep() == StartStep::kFindPlace);
+    sequence.OnPlaceFound();
+  }
+  REQUIRE(sequence.TakeStep() == StartStep::kRunStore);
+  StoreConfig config;
+  config.placement.members = {StoreId(1)};
+  const std::set<std::string>* files = &before;
+  sequence.BeforeStore(config, [&files](const char* name) { return files->contains(name); });
+  if (opens) REQUIRE(config.on_directory_open().ok());
+  files = &after;
+  sequence.AfterStore(Status(exit, "why"), is_stopped);
+  const StartStep step = sequence.TakeStep();
+  CHECK(sequence.refusal().code() == (step == StartStep::kFindPlace ? exit : StatusCode::kOk));
+  const StartStep first = joins ? StartStep::kFindPlace : StartStep::kRunStore;
+  CHECK(sequence.TakeStep() == (step == StartStep::kPause ? first : StartStep::kEnd));
+  return step;
+}
+
+TEST_CASE("StartSequence: a store joins again after a refusal, and restarts only over damage that is news") {
+  for (const StatusCode refusal : {StatusCode::kConflict, StatusCode::kAlreadyExists}) {
+    CHECK(StepAfterExit(true, refusal) == StartStep::kFindPlace);
+    CHECK(StepAfterExit(false, refusal) == StartStep::kEnd);
+    CHECK(StepAfterExit(true, refusal, {}, {}, true, true) == StartStep::kEnd);
+  }
+  const StatusCode damage = StatusCode::kCorruption;
+  for (const bool joins : {false, true}) {
+    CHECK(StepAfterExit(joins, StatusCode::kIoError, {}, {kDamageFile}) == StartStep::kEnd);
+    CHECK(StepAfterExit(joins, damage) == StartStep::kEnd);
+    CHECK(StepAfterExit(joins, damage, {}, {kDamageFile}) == StartStep::kPause);
+    CHECK(StepAfterExit(joins, damage, {}, {kDamageFile}, true, true) == StartStep::kEnd);
+    CHECK(StepAfterExit(joins, damage, {kDamageFile}, {kDamageFile}) == StartStep::kEnd);
+    CHECK(StepAfterExit(joins, damage, {kDamageFile}, {kDamageFile}, true) == StartStep::kPause);
+    CHECK(StepAfterExit(joins, damage, {kDamageFile}, {kDamageFile, kOpenQuarantine}) == StartStep::kPause);
+  }
+}
+
+TEST_CASE("SimCluster: an encrypted cluster is founded by joining, and a lost disk rejoins under its id") {
+  sim::World world({.choices = {.seed = 2}});
+  SimCluster cluster(world, {.spares = 2,
+                             .placement = true,
+                             .founding = {.by_joining = true},
+                             .options = DrawStoreOptions(Random(2), false),
+                             .encrypted = true,
+                             .finalized = true});
+  const auto settles = [&] {
+    const auto is_settled = [&] {
+      return cluster.initialised() && cluster.Whole() && cluster.Misplaced().empty() &&
+             cluster.oracle().region_laws().Gap().empty();
+    };
+    return !cluster.RunChecked(seconds(120), is_settled) && is_settled();
+  };
+  cluster.Initialise();
+  REQUIRE(settles());
+  CHECK(cluster.machines().cluster() != SimCluster::Id());
+  CHECK(world.SightingOf("server.join.adopted").count == 3);
+  CHECK(world.SightingOf("server.join.new_id").count == 2);
+  const StoreId second(2);
+  cluster.LoseDisk(second);
+  REQUIRE(settles());
+  CHECK(world.SightingOf("server.join.id_taken_over").count == 1);
+  CHECK(cluster.machines().JoinedAs(second) == second);
+
+  // The directory of another store is mounted.
+  for (const NodeId node : {NodeId(1), NodeId(2)}) world.Crash(node, sim::CrashKind::kProcessKill);
+  cluster.machines().PutBack(second, cluster.machines().CopyDisk(StoreId(1)));
+  cluster.EnsureUp(second);
+  CHECK(cluster.RunChecked(seconds(10), nullptr).value_or(Failure()).outcome == "joining-keeps-place");
+  for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
+}
 
 TEST_CASE(
     "SimCluster: a store that is hit again while it is replaced is damaged when it has arrived, and replaced again") {

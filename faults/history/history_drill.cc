@@ -4,11 +4,11 @@
 
 #include "client/backup/keyspace_map.h"
 #include "faults/inject/maintenance_operator.h"
-#include "faults/recovery/recovered_cluster.h"
+#include "faults/recovery/later_cluster.h"
+#include "runtime/address_book.h"
 #include "runtime/base/probe.h"
 #include "runtime/runtime.h"
-#include "server/node.h"
-#include "sim/disk/sim_disk.h"
+#include "sim/machine_keys.h"
 
 namespace orrery::faults {
 namespace {
@@ -44,17 +44,9 @@ void HistoryDrill::StartClients() {
 }
 
 void HistoryDrill::AddNodes() {
-  // On machines of their own, so that the first cluster's invariants see nothing of them.
+  // On machines of their own, whose clocks and disks no fault has touched.
   for (uint64_t i = 1; i <= shape_.replicas(); ++i) stores_.emplace_back(first_.stores().back().value() + i);
-  for (const StoreId store : stores_) {
-    world_.AddNode(NodeIdOf(store), [this, store](Runtime& runtime) {
-      StoreConfig config = ConfigAfterLoss(shape_, store, SimCluster::Id(), are_stores_new_);
-      config.placement.members = stores_;
-      return CreateNode(runtime, config);
-    });
-  }
   const auto client = [this](Runtime& runtime) { return std::make_unique<ClientHost>(runtime, stores_, seconds(1)); };
-  world_.AddNode(application_node(), client, {.name = "application", .has_engine = false});
   world_.AddNode(services_node_, client, {.name = "services", .has_engine = false});
 }
 
@@ -65,10 +57,11 @@ void HistoryDrill::Spawn(NodeId node, FiberName name, std::function<void(ClientH
 
 std::optional<Failure> HistoryDrill::Run(Duration patience) {
   patience_ = patience;
-  earlier_exits_ = world_.exits().size();
   if (world_.FaultCount(sim::WorldFault::kClockStepForward) > 0) application_.StopJudgingRevisions();
   AddNodes();
   world_.Boot(services_node_);
+  // The world does not have their machines yet.
+  for (const StoreId store : stores_) world_.RuntimeOf(services_node_).addresses.Set(NodeIdOf(store), AddressOf(store));
   SpawnServices(std::bind_front(&HistoryDrill::Spawn, this, services_node_));
   bool goes_on = Pass(kDowntime) && Found(random_.Split("first").Chance(0.5));
   for (uint64_t action = 0; goes_on && action < kOperatorActions; ++action) {
@@ -86,30 +79,29 @@ bool HistoryDrill::Act(Random random) {
   if (choice == 3) return Found(random.Chance(0.5));
   if (copies_.empty() || choice < 6) {
     Copy& copy = copies_.emplace_back();
-    for (const StoreId store : stores_) copy.push_back(world_.DiskOf(NodeIdOf(store)).CrashClone(random.Split("copy")));
+    for (const StoreId store : stores_) {
+      const NodeId node = NodeIdOf(store);
+      copy.push_back({world_.DiskOf(node).CrashClone(random.Split("copy")), world_.KeysOf(node).options()});
+    }
+    timelines_.back().BootAll();
   } else {
     ORRERY_PROBE(world_.probes(), "faults.history.put_back");
-    const Copy& copy = copies_[random.Below(copies_.size())];
-    for (size_t i = 0; i < stores_.size(); ++i) world_.DiskOf(NodeIdOf(stores_[i])).PutBack(*copy[i]);
+    StartCluster(&copies_[random.Below(copies_.size())]);
   }
-  StartCluster();
   StartApplication();
   return true;
 }
 
 bool HistoryDrill::Found(bool restores) {
   ORRERY_PROBE(world_.probes(), "faults.history.founded");
-  for (const StoreId store : stores_) world_.WipeDisk(NodeIdOf(store));
   application_.OnFounded();
-  are_stores_new_ = true;
-  StartCluster();
+  StartCluster(nullptr);
   const Random random = random_.Split("restore").Split(world_.BootCount(application_node()));
   const auto found = [this, restores, random](ClientHost& host, Deadline deadline) -> Status {
-    ORRERY_RETURN_IF_ERROR(FoundAgain(host, {stores_.begin(), stores_.end()}, deadline));
+    ORRERY_RETURN_IF_ERROR(FoundAgain(host, timelines_.back(), deadline));
     return restores ? archivist_.RestoreAny(host, random, deadline) : Status::Ok();
   };
   if (!Await(application_node(), "founding", found)) return false;
-  are_stores_new_ = false;
   StartApplication();
   return true;
 }
@@ -120,9 +112,14 @@ bool HistoryDrill::StopCluster() {
   return Pass(kDowntime);
 }
 
-void HistoryDrill::StartCluster() {
-  for (const StoreId store : stores_) world_.Boot(NodeIdOf(store));
-  world_.Boot(application_node());
+void HistoryDrill::StartCluster(const Copy* copy) {
+  ClusterSite site = SiteOfRebuilding(first_, stores_);
+  if (copy != nullptr) site.with_data = {stores_.begin(), stores_.end()};
+  SimCluster& cluster = timelines_.emplace_back(world_, LaterShape(shape_), site, &Present());
+  for (size_t i = 0; i < stores_.size(); ++i) {
+    copy == nullptr ? cluster.WipeDisk(stores_[i]) : cluster.machines().PutBack(stores_[i], (*copy)[i]);
+  }
+  cluster.BootAll();
 }
 
 void HistoryDrill::StartApplication() {
@@ -191,18 +188,8 @@ bool HistoryDrill::Await(NodeId node, const char* phase, std::function<Status(Cl
 bool HistoryDrill::Pass(Duration span, const std::function<bool()>& done) {
   const LawReport& verdict = scene_.verdict;
   const auto is_broken = [&] { return verdict.verdict == LawReport::Verdict::kBroken; };
-  const auto has_exited = [this] { return world_.exits().size() > earlier_exits_; };
-  world_.RunUntil([&] { return is_broken() || has_exited() || (done && done()); }, span);
-  if (is_broken()) {
-    failure_ = {
-        .code = sim::ExitCode::kSafety, .outcome = verdict.law, .symptom = verdict.kind, .words = verdict.words};
-  } else if (has_exited()) {
-    const sim::NodeExit& exit = world_.exits().back();
-    failure_ = {.code = sim::ExitCode::kNodeCrashed,
-                .outcome = "unexplained-exit",
-                .symptom = "history",
-                .words = fmt::format("{} exited by itself: {}", world_.NameOf(exit.node), exit.reason.ToString())};
-  }
+  failure_ = Present().RunChecked(span, [&] { return is_broken() || (done && done()); });
+  if (!failure_ && is_broken()) failure_ = {sim::ExitCode::kSafety, verdict.law, verdict.kind, verdict.words};
   return !failure_;
 }
 

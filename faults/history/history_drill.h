@@ -1,7 +1,7 @@
 #pragma once
 
 #include <functional>
-#include <memory>
+#include <list>
 #include <optional>
 #include <vector>
 
@@ -32,7 +32,7 @@ class HistoryDrill {
   NodeId application_node() const { return SimCluster::ClientNode(shape_.clients); }
 
  private:
-  using Copy = std::vector<std::unique_ptr<sim::SimDisk>>;  ///< Of each store.
+  using Copy = std::vector<Machines::DiskCopy>;  ///< Of each store.
 
   void AddNodes();
   void SpawnServices(const std::function<void(FiberName, std::function<void(ClientHost&)>)>& spawn);
@@ -41,7 +41,9 @@ class HistoryDrill {
   bool Act(Random random);
   bool Found(bool restores);
   bool StopCluster();
-  void StartCluster();
+  /// Begins a timeline, with invariants of its own. The disks are put back from `copy`, or wiped if that is null.
+  void StartCluster(const Copy* copy);
+  SimCluster& Present() { return timelines_.empty() ? first_ : timelines_.back(); }
   void StartApplication();
   bool Disturb(Random& random);
   bool CompareAtRest();
@@ -61,8 +63,7 @@ class HistoryDrill {
   std::vector<FeedCopy> feed_copies_;
   std::vector<StoreId> stores_;
   NodeId services_node_;
-  bool are_stores_new_ = true;
-  size_t earlier_exits_ = 0;
+  std::list<SimCluster> timelines_;  ///< The last one is the present one.
   std::vector<Copy> copies_;
   std::optional<Status> awaited_;
   std::optional<Failure> failure_;

@@ -6,7 +6,7 @@
 #include "api/keys/keys.h"
 #include "client/backup/repository.h"
 #include "faults/history/lineage.h"
-#include "faults/recovery/recovered_cluster.h"
+#include "faults/recovery/later_cluster.h"
 #include "workloads/backup/memory_store.h"
 #include "workloads/workload.h"
 

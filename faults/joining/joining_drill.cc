@@ -19,11 +19,10 @@ namespace orrery::faults {
 namespace {
 
 constexpr size_t kFounders = 3;
-constexpr size_t kOperatorSlot = Machines::kSlots - 1;
+constexpr size_t kOperatorSlot = JoinedCluster::kSlots - 1;
 constexpr uint64_t kDrillActions = 2;
 constexpr uint32_t kDrillWriters = 2;
 constexpr Duration kCommandPatience = seconds(10);
-constexpr NodeId kDrillClient = ClientNodeOf(200'000);
 
 sim::CrashKind DrawEnd(Random& random) {
   return random.Chance(0.5) ? sim::CrashKind::kPowerLoss : sim::CrashKind::kProcessKill;
@@ -31,14 +30,6 @@ sim::CrashKind DrawEnd(Random& random) {
 
 Deadline CommandDeadline(Runtime& runtime) {
   return Deadline::After(runtime.clock.Now(), kCommandPatience);
-}
-
-sim::World& StopEverything(SimCluster& cluster) {
-  sim::World& world = cluster.world();
-  for (const StoreId store : cluster.stores()) cluster.HoldDown(store, true);
-  for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
-  world.WrapEngines(nullptr);
-  return world;
 }
 
 Status CheckFinalized(PdClient& pd, Deadline deadline) {
@@ -55,11 +46,13 @@ Status CheckFinalized(PdClient& pd, Deadline deadline) {
 }  // namespace
 
 JoiningDrill::JoiningDrill(SimCluster& earlier, Random random)
-    : world_(StopEverything(earlier)),
+    : world_(earlier.world()),
       random_(random),
-      machines_(world_, earlier.shape(), random.Split("machines")),
-      hidden_(Machines::kCount),
-      replaced_(Machines::kCount) {}
+      machines_(world_, earlier.shape(), random.Split("machines"), &earlier),
+      hidden_(JoinedCluster::kCount),
+      replaced_(JoinedCluster::kCount) {
+  for (const NodeId node : world_.nodes()) world_.Crash(node, sim::CrashKind::kProcessKill);
+}
 
 std::optional<Failure> JoiningDrill::Run(Duration patience) {
   patience_ = patience;
@@ -79,7 +72,7 @@ std::optional<Failure> JoiningDrill::Run(Duration patience) {
 // ---- Founding. ----
 
 bool JoiningDrill::Found(Random random) {
-  const size_t count = kFounders + random.Below(Machines::kCount - kFounders + 1);
+  const size_t count = kFounders + random.Below(JoinedCluster::kCount - kFounders + 1);
   for (size_t i = 0; i < count; ++i) machines_.SwitchOn(i);
   for (size_t i = 0; i < kFounders; ++i) {
     if (random.Chance(0.2)) machines_.LosePowerAtMutation(i, 1 + random.Below(16));
@@ -96,7 +89,8 @@ bool JoiningDrill::Found(Random random) {
   world_.HealNetwork();
   for (size_t i = 0; i < count; ++i) Unhide(i);
   const auto init = [count](Runtime& runtime, joining::Dialer& dialer) {
-    return joining::FoundCluster(runtime, dialer, Machines::Addresses(count), true, CommandDeadline(runtime)).status();
+    return joining::FoundCluster(runtime, dialer, JoinedCluster::Addresses(count), true, CommandDeadline(runtime))
+        .status();
   };
   const auto check = [this](Runtime& runtime, joining::Dialer& dialer) {
     return WithDriver(dialer, [&](PdClient& pd) { return CheckFinalized(pd, CommandDeadline(runtime)); });
@@ -116,12 +110,12 @@ void JoiningDrill::DisturbFounding(Random& random) {
     case 3: machines_.SwitchOff(machine, sim::CrashKind::kPowerLoss); return machines_.SwitchOn(machine);
     case 4: return Partition(random);
     case 5: return world_.HealNetwork();
-    default: return hidden_[machine] == nullptr ? Hide(machine, random) : Unhide(machine);
+    default: return !hidden_[machine] ? Hide(machine, random) : Unhide(machine);
   }
 }
 
 void JoiningDrill::StartInit(size_t slot, Random& random) {
-  std::vector<std::string> endpoints = Machines::Addresses(MachinesOn());
+  std::vector<std::string> endpoints = JoinedCluster::Addresses(MachinesOn());
   std::swap(endpoints[0], endpoints[random.Below(kFounders)]);
   machines_.Start(slot, [endpoints](Runtime& runtime, joining::Dialer& dialer) {
     return joining::FoundCluster(runtime, dialer, endpoints, true, CommandDeadline(runtime)).status();
@@ -132,7 +126,7 @@ void JoiningDrill::StartInit(size_t slot, Random& random) {
 void JoiningDrill::InitAlone(size_t machine) {
   ORRERY_PROBE(world_.probes(), "faults.joining.init_alone");
   machines_.Start(0, [machine](Runtime& runtime, joining::Dialer& dialer) {
-    return joining::FoundCluster(runtime, dialer, {Machines::AddressOf(machine)}, true, CommandDeadline(runtime))
+    return joining::FoundCluster(runtime, dialer, {JoinedCluster::AddressOf(machine)}, true, CommandDeadline(runtime))
         .status();
   });
   machines_.Run(seconds(2), [this] { return machines_.ResultOf(0).has_value(); });
@@ -140,14 +134,12 @@ void JoiningDrill::InitAlone(size_t machine) {
 }
 
 bool JoiningDrill::StartClients() {
-  const auto host = [this](Runtime& runtime) {
-    auto made = std::make_unique<ClientHost>(runtime, std::vector{StoreId(1), StoreId(2), StoreId(3)}, seconds(1));
-    client_ = made.get();
-    return made;
-  };
-  world_.AddNode(kDrillClient, host, {.name = "joined-client", .has_engine = false});
-  world_.Boot(kDrillClient);
-  world_.RunInNode(kDrillClient, [this](Runtime&) {
+  SimCluster& cluster = machines_.cluster();
+  world_.Boot(cluster.site().operator_node);
+  cluster.RunOnOperator("clients", [this](ClientHost& host) {
+    for (size_t i = 0; i < kFounders; ++i)
+      host.runtime().addresses.Set(NodeIdOf(StoreId(i + 1)), JoinedCluster::AddressOf(i));
+    client_ = &host;
     for (uint32_t writer = 0; writer < kDrillWriters; ++writer) {
       client_->Spawn({"ledger", writer}, [this, writer](ClientHost& own) {
         ledger_.RunWriter(own, writer, random_.Split("writer").Split(writer));
@@ -171,22 +163,22 @@ bool JoiningDrill::StartClients() {
 
 void JoiningDrill::Hide(size_t machine, Random& random) {
   bool is_another_visible = false;
-  for (size_t i = 0; i < Machines::kCount; ++i) is_another_visible |= i != machine && machines_.StoreOn(i).valid();
-  if (!is_another_visible || hidden_[machine] != nullptr) return;
+  for (size_t i = 0; i < JoinedCluster::kCount; ++i) is_another_visible |= i != machine && machines_.StoreOn(i).valid();
+  if (!is_another_visible || hidden_[machine]) return;
   ORRERY_PROBE(world_.probes(), "faults.joining.disk_hidden");
   machines_.SwitchOff(machine, DrawEnd(random));
-  hidden_[machine] = machines_.ExchangeDisk(machine, nullptr);
+  hidden_[machine] = machines_.ExchangeDisk(machine, std::nullopt);
   machines_.SwitchOn(machine);
 }
 
 void JoiningDrill::Unhide(size_t machine) {
-  if (hidden_[machine] == nullptr) return;
+  if (!hidden_[machine]) return;
   machines_.SwitchOff(machine, sim::CrashKind::kProcessKill);
   if (machines_.DiskOf(machine).Peek(kStoreIdentFile)) {
-    replaced_[machine] = std::move(hidden_[machine]);
+    replaced_[machine] = std::exchange(hidden_[machine], std::nullopt);
   } else {
     ORRERY_PROBE(world_.probes(), "faults.joining.disk_returned");
-    machines_.ExchangeDisk(machine, std::move(hidden_[machine]));
+    machines_.ExchangeDisk(machine, std::exchange(hidden_[machine], std::nullopt));
   }
   machines_.SwitchOn(machine);
 }
@@ -221,11 +213,11 @@ bool JoiningDrill::HideDisks(Random random) {
 
 /// The mount returns after an empty directory has taken its place. If the cluster refuses it, the operator goes back.
 bool JoiningDrill::TryReplacedDisks(Random random) {
-  for (size_t i = 0; i < Machines::kCount; ++i) {
-    if (replaced_[i] == nullptr) continue;
+  for (size_t i = 0; i < JoinedCluster::kCount; ++i) {
+    if (!replaced_[i]) continue;
     if (!Settle("return")) return false;
     machines_.SwitchOff(i, sim::CrashKind::kProcessKill);
-    Machines::Disk substitute = machines_.ExchangeDisk(i, std::move(replaced_[i]));
+    const JoinedCluster::Disk substitute = machines_.ExchangeDisk(i, std::exchange(replaced_[i], std::nullopt));
     machines_.SwitchOn(i);
     if (random.Chance(0.5)) {
       Partition(random);
@@ -238,7 +230,7 @@ bool JoiningDrill::TryReplacedDisks(Random random) {
     if (!machines_.IsRefused(i)) continue;
     ORRERY_PROBE(world_.probes(), "faults.joining.replaced_disk_refused");
     machines_.SwitchOff(i, sim::CrashKind::kProcessKill);
-    machines_.ExchangeDisk(i, std::move(substitute));
+    machines_.ExchangeDisk(i, substitute);
     machines_.SwitchOn(i);
   }
   return Settle("return");
@@ -247,7 +239,7 @@ bool JoiningDrill::TryReplacedDisks(Random random) {
 // ---- Scaling and restarts. ----
 
 bool JoiningDrill::RemoveAndRejoin(Random random) {
-  const size_t machine = random.Below(random.Chance(0.6) ? kFounders : Machines::kCount);
+  const size_t machine = random.Below(random.Chance(0.6) ? kFounders : JoinedCluster::kCount);
   const StoreId store = machines_.StoreOn(machine);
   const auto change = [this, store](PdMethod method) {
     return [this, store, method](Runtime& runtime, joining::Dialer& dialer) {
@@ -263,7 +255,7 @@ bool JoiningDrill::RemoveAndRejoin(Random random) {
   if (!Insist("remove", change(PdMethod::kRemoveStore))) return false;
   ORRERY_PROBE(world_.probes(), "faults.joining.store_removed");
   machines_.SwitchOff(machine, DrawEnd(random));
-  if (random.Chance(0.4)) machines_.ExchangeDisk(machine, nullptr);
+  if (random.Chance(0.4)) machines_.ExchangeDisk(machine, std::nullopt);
   machines_.SwitchOn(machine);
   for (int crashes = 0; crashes < 2 && random.Chance(0.5); ++crashes) {
     machines_.Run(milliseconds(random.Between(0, 1500)));
@@ -278,7 +270,7 @@ bool JoiningDrill::RestartInTurn(Random random) {
   for (size_t restarts = 0; restarts < kFounders; ++restarts, machine = (machine + 1) % MachinesOn()) {
     machines_.CheckMayStop(machine);
     machines_.SwitchOff(machine, DrawEnd(random));
-    if (random.Chance(0.5)) machines_.ExchangeDisk(machine, nullptr);
+    if (random.Chance(0.5)) machines_.ExchangeDisk(machine, std::nullopt);
     machines_.SwitchOn(machine);
     if (random.Chance(0.2)) {
       Partition(random);
@@ -300,7 +292,7 @@ bool JoiningDrill::RestartInTurn(Random random) {
 }
 
 bool JoiningDrill::JudgeWrites() {
-  world_.RunInNode(kDrillClient, [this](Runtime&) {
+  world_.RunInNode(machines_.cluster().site().operator_node, [this](Runtime&) {
     client_->KillSpawned();
     client_->Spawn("judge",
                    [this](ClientHost& host) { judged_ = ledger_.Judge(host, {}, host.DeadlineIn(patience_)); });
@@ -317,18 +309,15 @@ bool JoiningDrill::JudgeWrites() {
 
 void JoiningDrill::Partition(Random& random) {
   sim::NodeSet sides[2];
-  const auto add = [&](const sim::NodeSet& nodes) {
-    sim::NodeSet& side = sides[random.Chance(0.3) ? 0 : 1];
-    side.insert(side.end(), nodes.begin(), nodes.end());
-  };
-  for (size_t i = 0; i < Machines::kCount; ++i) add(machines_.NodesOf(i));
-  for (size_t slot = 0; slot < kOperatorSlot; ++slot) add({Machines::NodeOfSlot(slot)});
+  const auto add = [&](NodeId node) { sides[random.Chance(0.3) ? 0 : 1].push_back(node); };
+  for (size_t i = 0; i < JoinedCluster::kCount; ++i) add(JoinedCluster::NodeOf(i));
+  for (size_t slot = 0; slot < kOperatorSlot; ++slot) add(JoinedCluster::NodeOfSlot(slot));
   if (sides[0].empty() || sides[1].empty()) return;
   world_.Partition(sides[0], sides[1], random.Chance(0.7) ? sim::Symmetry::kBothWays : sim::Symmetry::kOneWay);
 }
 
 void JoiningDrill::SwitchAllOn() {
-  for (size_t i = 0; i < Machines::kCount; ++i) {
+  for (size_t i = 0; i < JoinedCluster::kCount; ++i) {
     if (!machines_.IsOn(i)) machines_.SwitchOn(i);
   }
 }
@@ -336,7 +325,7 @@ void JoiningDrill::SwitchAllOn() {
 /// They are the first ones.
 size_t JoiningDrill::MachinesOn() const {
   size_t count = 0;
-  while (count < Machines::kCount && machines_.IsOn(count)) ++count;
+  while (count < JoinedCluster::kCount && machines_.IsOn(count)) ++count;
   return count;
 }
 
@@ -345,7 +334,7 @@ bool JoiningDrill::Settle(const char* step) {
          NoProgress(step, machines_.Unsettled());
 }
 
-bool JoiningDrill::Insist(const char* step, const Machines::Command& command) {
+bool JoiningDrill::Insist(const char* step, const JoinedCluster::Command& command) {
   machines_.Start(kOperatorSlot, [this, command](Runtime& runtime, joining::Dialer& dialer) {
     const Deadline deadline = Deadline::After(runtime.clock.Now(), patience_);
     while (true) {
@@ -364,14 +353,14 @@ bool JoiningDrill::NoProgress(const char* step, const std::string& words) {
   return false;
 }
 
-Status JoiningDrill::WithDriver(joining::Dialer& dialer, const std::function<Status(PdClient&)>& call) const {
+Status JoiningDrill::WithDriver(joining::Dialer& dialer, const std::function<Status(PdClient&)>& call) {
   ORRERY_ASSIGN_OR_RETURN(const joining::ClusterLine line, dialer.LineTo(ClusterId()));
   std::vector<StoreId> stores;
-  for (size_t i = 0; i < Machines::kCount; ++i) {
+  for (size_t i = 0; i < JoinedCluster::kCount; ++i) {
     const StoreId store = machines_.StoreOn(i);
     if (!store.valid()) continue;
     stores.push_back(store);
-    line.runtime.addresses.Set(NodeIdOf(store), Machines::AddressOf(i));
+    line.runtime.addresses.Set(NodeIdOf(store), JoinedCluster::AddressOf(i));
   }
   PdClient pd(line.runtime, line.rpc, stores);
   return call(pd);

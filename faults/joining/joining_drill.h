@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "faults/joining/machines.h"
+#include "faults/joining/joined_cluster.h"
 #include "faults/recovery/write_ledger.h"
 
 namespace orrery::faults {
@@ -14,8 +14,8 @@ namespace orrery::faults {
 /// docs/internals/simulated-workloads.md lists the invariants. Everything is drawn from `random`. Between events only.
 class JoiningDrill {
  public:
-  /// Ends all processes of `earlier`, whose nodes it takes over. `earlier` outlives the drill, which outlives the
-  /// world's processes. Requires: `earlier` is healed, and its disks are not encrypted.
+  /// Ends all processes of `earlier`, which is healed. `earlier` outlives the drill, which outlives the world's
+  /// processes.
   JoiningDrill(SimCluster& earlier, Random random);
 
   /// Runs the world to the end of the drill. `patience` limits each wait for the cluster. Call it once.
@@ -43,17 +43,17 @@ class JoiningDrill {
 
   bool Settle(const char* step);
   /// Repeats `command` until it succeeds.
-  bool Insist(const char* step, const Machines::Command& command);
+  bool Insist(const char* step, const JoinedCluster::Command& command);
   bool NoProgress(const char* step, const std::string& words);
   /// Calls `call` with a client of the placement driver. Suspends.
-  Status WithDriver(joining::Dialer& dialer, const std::function<Status(PdClient&)>& call) const;
+  Status WithDriver(joining::Dialer& dialer, const std::function<Status(PdClient&)>& call);
 
   sim::World& world_;
   Random random_;
   Duration patience_{};
-  Machines machines_;
-  std::vector<Machines::Disk> hidden_;    ///< By machine; null: none.
-  std::vector<Machines::Disk> replaced_;  ///< Those that were hidden until an empty one took their place.
+  JoinedCluster machines_;
+  std::vector<JoinedCluster::Disk> hidden_;    ///< By machine.
+  std::vector<JoinedCluster::Disk> replaced_;  ///< Those that were hidden until an empty one took their place.
   WriteLedger ledger_;
   ClientHost* client_ = nullptr;
   std::optional<Result<LawReport>> judged_;

@@ -25,8 +25,8 @@ struct JoinedScene {
   Status Init(size_t endpoints = 3) {
     machines.Start(0, [this, endpoints](Runtime& runtime, joining::Dialer& dialer) {
       const Deadline deadline = Deadline::After(runtime.clock.Now(), seconds(10));
-      ORRERY_ASSIGN_OR_RETURN(founded,
-                              joining::FoundCluster(runtime, dialer, Machines::Addresses(endpoints), true, deadline));
+      ORRERY_ASSIGN_OR_RETURN(
+          founded, joining::FoundCluster(runtime, dialer, JoinedCluster::Addresses(endpoints), true, deadline));
       return Status::Ok();
     });
     machines.Run(seconds(30), [this] { return machines.ResultOf(0).has_value(); });
@@ -34,12 +34,13 @@ struct JoinedScene {
   }
   void Empty(size_t machine) {
     machines.SwitchOff(machine, sim::CrashKind::kPowerLoss);
-    machines.ExchangeDisk(machine, nullptr);
+    machines.ExchangeDisk(machine, std::nullopt);
   }
   /// Gives the machine an empty directory of that store, without asking the cluster.
   void Forge(size_t machine, StoreId store) {
     Empty(machine);
     const joining::Place place{.cluster = founded.cluster, .store = store, .known = {}};
+    machines.DiskOf(machine).Boot();
     REQUIRE(joining::SettleBlank(machines.DiskOf(machine), place, {}, Incarnation(machine + 1)).ok());
     machines.SwitchOn(machine);
   }
@@ -49,7 +50,7 @@ struct JoinedScene {
   }
 
   sim::World world{{.choices = {.seed = 1}}};
-  Machines machines{world, {.placement = true, .options = DrawStoreOptions(Random(1), false)}, Random(1)};
+  JoinedCluster machines{world, {.placement = true, .options = DrawStoreOptions(Random(1), false)}, Random(1)};
   joining::FoundedCluster founded;
 };
 
@@ -96,23 +97,23 @@ TEST_CASE("Joining: a store is stopped while another one is down") {
 TEST_CASE(
     "Joining: a founder that was replaced before it registered does not return, also if it starts before the others") {
   sim::World world({.choices = {.seed = 1}});
-  Machines machines(world, {.placement = true, .options = DrawStoreOptions(Random(1), false)}, Random(1));
+  JoinedCluster machines(world, {.placement = true, .options = DrawStoreOptions(Random(1), false)}, Random(1));
   const auto init = [](Runtime& runtime, joining::Dialer& dialer) {
     const Deadline deadline = Deadline::After(runtime.clock.Now(), seconds(30));
-    return joining::FoundCluster(runtime, dialer, Machines::Addresses(3), true, deadline).status();
+    return joining::FoundCluster(runtime, dialer, JoinedCluster::Addresses(3), true, deadline).status();
   };
   for (size_t i = 0; i < 3; ++i) machines.SwitchOn(i);
   machines.Start(0, init);
   REQUIRE(machines.Run(seconds(30), [&] { return machines.HoldsDriver(2); }));
   REQUIRE_FALSE(machines.IsRegistered(2));
   machines.SwitchOff(2, sim::CrashKind::kProcessKill);
-  Machines::Disk founder = machines.ExchangeDisk(2, nullptr);
+  const JoinedCluster::Disk founder = machines.ExchangeDisk(2, std::nullopt);
   machines.SwitchOn(2);
   REQUIRE(machines.Run(seconds(60), [&] { return machines.Unsettled().empty(); }));
 
   for (size_t i = 0; i < 3; ++i) machines.SwitchOff(i, sim::CrashKind::kProcessKill);
-  const Bytes identity(founder->Peek(kStoreIdentFile).value());
-  machines.ExchangeDisk(2, std::move(founder));
+  const Bytes identity(founder->content->Peek(kStoreIdentFile).value());
+  machines.ExchangeDisk(2, founder);
   machines.SwitchOn(2);
   machines.Run(seconds(10));
   for (const size_t machine : {0, 1}) machines.SwitchOn(machine);
@@ -128,7 +129,7 @@ TEST_CASE("Joining drill: the founders' disks hang") {
   sim::World world({.choices = {.seed = 1}});
   SimCluster earlier(world, {.placement = true, .options = DrawStoreOptions(Random(1), false)});
   JoiningDrill drill(earlier, Random(1));
-  for (const StoreId store : earlier.stores()) world.DiskOf(NodeIdOf(store)).SetStuck(true);
+  for (size_t i = 0; i < 3; ++i) world.DiskOf(JoinedCluster::NodeOf(i)).SetStuck(true);
   CHECK(drill.Run(seconds(5)).value_or(Failure{.outcome = "ok"}).outcome == "joining-no-progress");
   for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
 }

@@ -35,9 +35,7 @@ class DrillScene final : private sim::EventSink {
     condition_ = std::move(condition);
     sabotage_ = std::move(sabotage);
   }
-  std::string Outcome() {
-    return drill.Run(seconds(30), [] {}).value_or(Failure{.outcome = "ok"}).outcome;
-  }
+  std::string Outcome() { return drill.Run(seconds(30)).value_or(Failure{.outcome = "ok"}).outcome; }
 
   void ForEachDisk(const std::function<void(StoreId, sim::SimDisk&)>& visit) {
     for (const StoreId store : cluster.stores()) visit(store, world.DiskOf(NodeIdOf(store)));

@@ -5,7 +5,7 @@
 #include "api/backup_rows.h"
 #include "client/backup/create.h"
 #include "client/backup/restore.h"
-#include "faults/recovery/recovered_cluster.h"
+#include "faults/recovery/later_cluster.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
@@ -60,8 +60,8 @@ Status BackupDrill::Restore(ClientHost& host, const backup::Manifest& manifest, 
   return host.Insist(deadline, restore).Wrap("restoring");
 }
 
-Result<LawReport> BackupDrill::Rebuild(ClientHost& host, const std::set<StoreId>& founders, Deadline deadline) {
-  ORRERY_RETURN_IF_ERROR(FoundAgain(host, founders, deadline));
+Result<LawReport> BackupDrill::Rebuild(ClientHost& host, SimCluster& cluster, Deadline deadline) {
+  ORRERY_RETURN_IF_ERROR(FoundAgain(host, cluster, deadline));
   if (const std::optional<backup::Manifest> manifest = newest_) {
     ORRERY_RETURN_IF_ERROR(Restore(host, *manifest, deadline));
     ORRERY_ASSIGN_OR_RETURN(const std::string difference, Difference(host, *manifest, deadline));

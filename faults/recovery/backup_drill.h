@@ -1,13 +1,13 @@
 #pragma once
 
-#include <set>
-
 #include "client/backup/cluster.h"
 #include "client/backup/repository.h"
 #include "faults/recovery/write_ledger.h"
 #include "workloads/backup/memory_store.h"
 
 namespace orrery::faults {
+
+class SimCluster;
 
 /// A scripted test phase in which backups outlive their cluster. The cluster is lost in the middle of a job, founded
 /// again under the same id, restored, and backed up by the same command as before, which finds that job's progress.
@@ -19,10 +19,10 @@ class BackupDrill {
 
   /// On the old cluster, slowly. Never returns.
   void KeepBackingUp(ClientHost& host);
-  /// On the new one, whose `founders` run on empty disks. Broken: "backup-restored" if the cluster differs from the
+  /// On the new one, whose founders run on empty disks. Broken: "backup-restored" if the cluster differs from the
   /// backup that it was given, "backup-moment" if the next backup differs from the cluster. Errors: a step did not
   /// succeed by `deadline`.
-  Result<LawReport> Rebuild(ClientHost& host, const std::set<StoreId>& founders, Deadline deadline);
+  Result<LawReport> Rebuild(ClientHost& host, SimCluster& cluster, Deadline deadline);
 
  private:
   /// `bytes_per_second`: 0 is no limit.

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "faults/inject/disk_crashes.h"
+#include "faults/invariants/clock_watch.h"
 #include "faults/recovery/offline_tool.h"
 #include "raft/region/log/group_storage.h"
 #include "runtime/base/probe.h"
@@ -14,6 +15,7 @@
 #include "server/offline/recovery/apply_plan.h"
 #include "server/offline/recovery/files.h"
 #include "server/offline/recovery/make_plan.h"
+#include "server/offline/recovery/pd_founding.h"
 #include "server/offline/recovery/stopped_store.h"
 #include "server/offline/recovery/take_survey.h"
 
@@ -87,8 +89,7 @@ void RecoveryDrill::Reshape(ClientHost& host, Random random) {
   }
 }
 
-std::optional<Failure> RecoveryDrill::Run(Duration patience, std::function<void()> after_event, DiskCrashes* crashes) {
-  after_event_ = std::move(after_event);
+std::optional<Failure> RecoveryDrill::Run(Duration patience, DiskCrashes* crashes) {
   LoseStores();
   if (crashes != nullptr) crashes->Stop();
   StopEverything();
@@ -99,7 +100,7 @@ std::optional<Failure> RecoveryDrill::Run(Duration patience, std::function<void(
     return failure_;
   }
   if (!SurveyAndPlan() || !CheckPlan()) return failure_;
-  recovered_.emplace(cluster_, shape_, plan_, random_.Split("new stores"));
+  AddRecoveredCluster();
   const auto apply = [this](const recovery::Survivor& survivor) { return Apply(survivor.store.store); };
   if (std::ranges::all_of(plan_.survivors, apply) && CheckLostStoreIsRefused() && CheckNewCluster(patience)) {
     ORRERY_PROBE(world_.probes(), "faults.recovery.finished");
@@ -110,7 +111,7 @@ std::optional<Failure> RecoveryDrill::Run(Duration patience, std::function<void(
 void RecoveryDrill::RunOldCluster(Duration span, const std::function<bool()>& until) {
   world_.RunUntil(
       [&] {
-        after_event_();
+        cluster_.AfterEvent();
         return until && until();
       },
       span);
@@ -168,11 +169,10 @@ void RecoveryDrill::StopEverything() {
   for (const NodeId node : world_.nodes()) {
     if (!IsClientNode(node)) world_.Crash(node, DrawCrash(random));
   }
-  cluster_.StopAwaitingRebuilds();
+  cluster_.damage().StopAwaitingRebuilds();
   executor_.StopAndHeal();  // It wipes rotten disks, and boots what it finds down.
-  world_.OnExit([](const sim::NodeExit&) {});
+  cluster_.machines().Retire();
   for (const StoreId store : cluster_.stores()) {
-    cluster_.HoldDown(store, true);
     world_.ForgetCrashInDisk(NodeIdOf(store));
     if (!cluster_.Holders().contains(store)) lost_.insert(store);
   }
@@ -268,6 +268,58 @@ bool RecoveryDrill::CheckPlan() {
   return true;
 }
 
+void RecoveryDrill::AddRecoveredCluster() {
+  const PdState pd = recovery::PdStateOf(plan_.pd.rows).value();
+  replicas_ = pd.cluster().replicas;
+  ClusterSite site = SiteOfRebuilding(cluster_, {});
+  site.id = plan_.new_cluster;
+  for (const recovery::GroupMember& member : plan_.pd.members) site.founders.push_back(member.life.store);
+  const auto state_of = [&pd](StoreId store) {
+    return pd.stores().contains(store) ? pd.stores().at(store).state : StoreState::kUp;
+  };
+  size_t usable = 0;
+  for (const recovery::Survivor& survivor : plan_.survivors) {
+    site.with_data.insert(survivor.store.store);
+    if (state_of(survivor.store.store) == StoreState::kUp) ++usable;
+  }
+  site.machines.assign(site.with_data.begin(), site.with_data.end());
+  const size_t wanted = replicas_ + random_.Split("new stores").Below(2);
+  for (uint64_t id = cluster_.stores().back().value() + 1; usable < wanted; ++id, ++usable)
+    site.machines.emplace_back(id);
+  recovered_.emplace(world_, LaterShape(shape_), site, &cluster_);
+  recovered_->invariants().Get<ClockWatch>().OnTimeSet(plan_.first_time_ms);
+  for (const StoreId store : site.with_data) {
+    // The placement driver refuses a survivor that it had removed.
+    if (state_of(store) == StoreState::kTombstone) recovered_->ExpectExit(store, StatusCode::kConflict);
+  }
+}
+
+void RecoveryDrill::BringBackLostStores() {
+  sim::NodeSet old_nodes;
+  sim::NodeSet new_nodes = {recovered_->site().operator_node};
+  for (const StoreId store : recovered_->stores()) new_nodes.push_back(NodeIdOf(store));
+  for (const StoreId store : plan_.lost) old_nodes.push_back(NodeIdOf(store));
+  // The simulated network does not compare cluster ids. The real one refuses a process of another cluster.
+  if (plan_.new_cluster != plan_.old_cluster) world_.Partition(old_nodes, new_nodes);
+  for (const StoreId store : plan_.lost) {
+    cluster_.HoldDown(store, false);
+    cluster_.EnsureUp(store);
+  }
+}
+
+std::string RecoveryDrill::Unsettled() const {
+  for (const auto& [id, region] : recovered_->oracle().region_laws().regions()) {
+    const auto is_good = [this](const RegionMember& member) {
+      return !member.learner && std::ranges::count(recovered_->stores(), member.life.store) > 0;
+    };
+    const auto voters = static_cast<size_t>(std::ranges::count_if(region.members, is_good));
+    if (voters == replicas_ && voters == region.members.size()) continue;
+    return fmt::format("{} has {} members, of which {} vote on running stores; it needs {}", ToString(region),
+                       region.members.size(), voters, replicas_);
+  }
+  return recovered_->oracle().region_laws().Gap();
+}
+
 bool RecoveryDrill::Apply(StoreId store) {
   Random random = random_.Split("apply").Split(store.value());
   const NodeId node = NodeIdOf(store);
@@ -318,7 +370,8 @@ bool RecoveryDrill::CheckRefusedWhileUnfinished(StoreId store, bool& started) {
 bool RecoveryDrill::CheckLostStoreIsRefused() {
   for (const StoreId store : lost_) {
     const size_t earlier_exits = world_.exits().size();
-    recovered_->Boot(store);
+    recovered_->machines().Add(store, true);
+    recovered_->EnsureUp(store);
     const auto ended = [&] { return world_.exits().size() > earlier_exits; };  // A crash is no refusal.
     if (world_.RunUntil(ended, kRefusalPatience) == sim::RunOutcome::kConditionMet) continue;
     return Fail(ExitCode::kSafety, "recovery-old-store", "",
@@ -367,9 +420,10 @@ Result<LawReport> RecoveryDrill::CheckData(ClientHost& host, Deadline deadline) 
 bool RecoveryDrill::CheckNewCluster(Duration patience) {
   Random random = random_.Split("restart");
   recovered_->BootAll();
-  recovered_->BringBackLostStores();
+  BringBackLostStores();
   if (random.Chance(0.4)) {
-    world_.RunFor(milliseconds(random.Between(0, 4000)));
+    failure_ = recovered_->RunChecked(milliseconds(random.Between(0, 4000)), nullptr);
+    if (failure_) return false;
     for (const StoreId store : recovered_->stores()) {
       if (random.Chance(0.6)) world_.Crash(NodeIdOf(store), DrawCrash(random));
     }
@@ -379,14 +433,16 @@ bool RecoveryDrill::CheckNewCluster(Duration patience) {
 }
 
 bool RecoveryDrill::Rebuild(Duration patience) {
-  recovered_.emplace(cluster_, shape_).BootAll();
-  return CheckOnClient(patience, [this](ClientHost& host, Deadline deadline) {
-    return backups_->Rebuild(host, recovered_->stores(), deadline);
-  });
+  const ClusterSite site = SiteOfRebuilding(cluster_, cluster_.site().founders);
+  recovered_.emplace(world_, LaterShape(shape_), site, &cluster_);
+  for (const StoreId store : site.machines) recovered_->WipeDisk(store);
+  recovered_->BootAll();
+  return CheckOnClient(
+      patience, [this](ClientHost& host, Deadline deadline) { return backups_->Rebuild(host, *recovered_, deadline); });
 }
 
 bool RecoveryDrill::CheckOnClient(Duration patience, std::function<Result<LawReport>(ClientHost&, Deadline)> check) {
-  recovered_->RunOnClient([this, patience, check = std::move(check)](ClientHost& host) {
+  recovered_->RunOnOperator("recovery checks", [this, patience, check = std::move(check)](ClientHost& host) {
     checked_ = check(host, host.DeadlineIn(patience));
   });
   const auto unchecked = [] { return std::string("the checks do not end"); };
@@ -396,24 +452,14 @@ bool RecoveryDrill::CheckOnClient(Duration patience, std::function<Result<LawRep
   if (checked->verdict == LawReport::Verdict::kBroken) {
     return Fail(ExitCode::kSafety, checked->law, checked->kind, checked->words);
   }
-  const auto unsettled = [this] { return recovered_->Unsettled(); };
+  const auto unsettled = [this] { return Unsettled(); };
   return Await([&] { return unsettled().empty(); }, patience, "replicate", unsettled);
 }
 
 bool RecoveryDrill::Await(const std::function<bool()>& condition, Duration patience, const char* phase,
                           const std::function<std::string()>& complaint) {
-  const LawReport& verdict = recovered_->oracle().verdict();
-  const auto is_broken = [&] { return verdict.verdict == LawReport::Verdict::kBroken; };
-  const auto has_ended = [&] {
-    recovered_->CheckState();
-    return is_broken() || !recovered_->UnexplainedExit().empty() || condition();
-  };
-  const sim::RunOutcome outcome = world_.RunUntil(has_ended, patience);
-  if (is_broken()) return Fail(ExitCode::kSafety, verdict.law, verdict.kind, "after the recovery: " + verdict.words);
-  if (std::string exit = recovered_->UnexplainedExit(); !exit.empty()) {
-    return Fail(ExitCode::kNodeCrashed, "unexplained-exit", "recovery", std::move(exit));
-  }
-  if (outcome == sim::RunOutcome::kConditionMet) return true;
+  failure_ = recovered_->RunChecked(patience, condition);
+  if (failure_ || condition()) return !failure_;
   return Fail(ExitCode::kLiveness, "recovery-no-progress", phase, complaint() + "\n" + world_.Describe());
 }
 

@@ -7,9 +7,10 @@
 #include "faults/history/history_drill.h"
 #include "faults/inject/fault_executor.h"
 #include "faults/recovery/backup_drill.h"
-#include "faults/recovery/recovered_cluster.h"
+#include "faults/recovery/later_cluster.h"
 #include "faults/recovery/write_ledger.h"
 #include "faults/run/failure.h"
+#include "server/offline/recovery/plan.h"
 
 namespace orrery::faults {
 
@@ -32,10 +33,9 @@ class RecoveryDrill {
 
   /// Starts its own clients, as the safety phase begins.
   void StartClients(Loss loss = Loss::kMajority);
-  /// Runs the world to the end of the drill. `patience` limits each wait for the new cluster. `after_event` is called
-  /// for as long as the old cluster serves, because workloads judge TTLs by the stores' times. `crashes` may be null;
+  /// Runs the world to the end of the drill. `patience` limits each wait for the new cluster. `crashes` may be null;
   /// the drill takes it over once the old cluster has stopped. Call it once.
-  std::optional<Failure> Run(Duration patience, std::function<void()> after_event, DiskCrashes* crashes = nullptr);
+  std::optional<Failure> Run(Duration patience, DiskCrashes* crashes = nullptr);
 
  private:
   // The steps. False: the drill is over, and failure_ says whether it failed.
@@ -56,6 +56,12 @@ class RecoveryDrill {
   void LoseStores();
   void StopEverything();
   void NoteSurvivingLogs(StoreId store);
+  /// Adds the cluster that the plan describes, on the machines of the survivors and on new ones. Boots nothing.
+  void AddRecoveredCluster();
+  /// Starts the lost stores as they were configured, so that they may form a majority of the old cluster again.
+  void BringBackLostStores();
+  /// Empty if the new regions cover every key once, each with all its voters on the new stores. Else what is wrong.
+  std::string Unsettled() const;
   /// Suspends.
   Result<LawReport> CheckNumbers(ClientHost& host, Deadline deadline) const;
   Result<LawReport> CheckData(ClientHost& host, Deadline deadline);
@@ -68,14 +74,14 @@ class RecoveryDrill {
   FaultExecutor& executor_;
   const ClusterShape& shape_;
   Random random_;
-  std::function<void()> after_event_;
   WriteLedger ledger_;
   std::optional<BackupDrill> backups_;     ///< With Loss::kEverything.
   std::optional<HistoryDrill> histories_;  ///< With Loss::kHistories.
   uint64_t newest_id_ = 0;                 ///< That the old cluster is known to have issued.
   std::set<StoreId> lost_;
   recovery::Plan plan_;
-  std::optional<RecoveredCluster> recovered_;
+  uint32_t replicas_ = shape_.replicas();  ///< Of each region of the new cluster.
+  std::optional<SimCluster> recovered_;
   std::optional<Result<LawReport>> checked_;
   std::optional<Failure> failure_;
 };

@@ -17,9 +17,9 @@ void Recording::Begin(const RunPlan& plan) {
   // Taken apart, so that a new field that is not recorded does not compile. Clients are counted by the workloads,
   // which also say whether some of them speak Redis' protocol.
   const auto& [stores, spares, clients, clients_together, placement, redis, labels, shards, large_requests,
-               tikv_clients, driver, lying_fsync, slow_founder, slow_founder_factor, options, options_seed, slice_units,
-               encrypted, finalized, mixed_releases, access_clients, first_access_client, public_addresses,
-               restarts_stores, client_options, configure] = plan.shape;
+               tikv_clients, driver, lying_fsync, founding, options, options_seed, slice_units, encrypted, finalized,
+               mixed_releases, access_clients, first_access_client, public_addresses, restarts_stores, client_options,
+               configure] = plan.shape;
   ORRERY_ASSERT(public_addresses.empty());                          // A served run has a recording of its own kind.
   ORRERY_ASSERT(restarts_stores && !client_options && !configure);  // Only stories change these.
   static_cast<void>(clients);
@@ -37,14 +37,16 @@ void Recording::Begin(const RunPlan& plan) {
                       .tikv_clients = tikv_clients,
                       .driver = driver,
                       .lying_fsync = lying_fsync,
-                      .slow_founder = slow_founder,
-                      .slow_founder_factor = slow_founder_factor,
+                      .slow_founder = founding.slow_founder,
+                      .slow_founder_factor = founding.slow_founder_factor,
                       .options_seed = options_seed,
                       .slice_units = slice_units,
                       .encrypted = encrypted,
                       .finalized = finalized,
                       .loses_majority = plan.loses_majority,
                       .joins = plan.joins,
+                      .founded_by_joining = founding.by_joining,
+                      .first_version = founding.version,
                       .knobs = NamedKnobs(options)};
   capsule_.safety = plan.safety;
   capsule_.liveness_limit = plan.liveness_limit;

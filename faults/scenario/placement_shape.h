@@ -12,6 +12,9 @@ namespace orrery::faults {
 /// nine. Further stores are its spares, on which a placement driver puts replicas as on any other.
 inline constexpr uint32_t kSparesMax = 200;
 
+/// The most founders that `ctl init` makes of stores that join.
+inline constexpr uint32_t kJoinedFoundersMax = 3;
+
 /// The PD settings of a simulated cluster. Capsules that name none of them were recorded with the defaults.
 struct PlacementShape {
   uint32_t replicas = 3;                 ///< 1 to 9; never more than the founding stores count.

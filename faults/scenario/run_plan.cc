@@ -24,6 +24,8 @@ namespace {
 constexpr double kTogetherShare = 0.2;
 /// How often a new cluster gets the current version; the others are as upgraded ones before their finalization.
 constexpr double kFinalizedShare = 0.8;
+/// How often a cluster with a placement driver is founded by joining instead of from a cluster file.
+constexpr double kJoiningShare = 0.5;
 constexpr double kLastingShare = 1.0 / 6;
 constexpr size_t kLastingKinds = 2;
 
@@ -52,13 +54,13 @@ constexpr uint32_t kUsualStores = 3;
 void DrawFounding(Random random, ClusterShape& shape) {
   constexpr uint32_t kFactors[] = {300, 1000, 3000};
   if (!random.Chance(0.3)) return;
-  shape.slow_founder = StoreId(1 + random.Below(shape.stores));
-  shape.slow_founder_factor = kFactors[random.Below(std::size(kFactors))];
+  shape.founding.slow_founder = StoreId(1 + random.Below(shape.stores));
+  shape.founding.slow_founder_factor = kFactors[random.Below(std::size(kFactors))];
   // With fewer than three founders, every step waits for the slow disk. The start, the founding of the placement driver
   // and the finalization are about a hundred fsyncs in a row, which must fit into the time for the initialisation.
   constexpr uint32_t kNeededFounderFactorMax = 1500;
   if (shape.placement && shape.stores < kUsualStores) {
-    shape.slow_founder_factor = std::min(shape.slow_founder_factor, kNeededFounderFactorMax);
+    shape.founding.slow_founder_factor = std::min(shape.founding.slow_founder_factor, kNeededFounderFactorMax);
   }
 }
 
@@ -112,11 +114,22 @@ void FitShapeToAccess(RunPlan& plan) {
   }
 }
 
-/// The drill moves disks between nodes, whose master keys would stay behind.
-void FitToJoining(RunPlan& plan) {
-  if (!plan.joins) return;
-  plan.shape.encrypted = false;
-  plan.safety_only = true;
+/// `ctl init` makes at most three founders, so the other stores of a cluster that is founded by joining are spares.
+void DrawJoining(Random random, const Scenario& scenario, ClusterShape& shape) {
+  // A run without workloads serves an outside program, which has been given the cluster's id.
+  if (!scenario.placement || !scenario.random_knobs || scenario.workloads.empty()) return;
+  // The number of founders limits that of the replicas, and a deployment's must be kept.
+  if (scenario.replicas > kJoinedFoundersMax || !random.Chance(kJoiningShare)) return;
+  shape.founding.by_joining = true;
+  const uint32_t others = shape.stores - std::min(shape.stores, kJoinedFoundersMax);
+  shape.stores -= others;
+  shape.spares = std::min(shape.spares + others, kSparesMax);
+}
+
+/// A cluster that is not finalized was founded by any earlier release.
+void DrawFirstVersion(Random random, ClusterShape& shape) {
+  if (shape.finalized) return;
+  shape.founding.version = static_cast<uint32_t>(random.Between(kFirstClusterVersion, kClusterVersion - 1));
 }
 
 /// Every subset of the dimensions comes as often as any other.
@@ -286,6 +299,7 @@ RunPlan DrawPlan(const Scenario& written, const sim::ChoiceOptions& choices) {
   DrawShards(plan);
   plan.shape.driver = DrawPlacement(random.Split(own).Split("placement"), scenario);
   plan.shape.placement = scenario.placement;
+  DrawJoining(random.Split(own).Split("joining"), scenario, plan.shape);
   plan.shape.tikv_clients = scenario.tikv_clients && HasDimension(dimensions, scenario.tikv_dimension);
   plan.shape.finalized = scenario.random_knobs && random.Split(own).Split("finalized").Chance(kFinalizedShare);
   FitShapeToWorkloads(plan);
@@ -316,7 +330,8 @@ RunPlan DrawPlan(const Scenario& written, const sim::ChoiceOptions& choices) {
     DrawFeatures(random.Split(own).Split("features"), written.generation.has_value(), plan);
   }
   FitShapeToAccess(plan);
-  FitToJoining(plan);
+  if (scenario.random_knobs) DrawFirstVersion(random.Split(own).Split("first version"), plan.shape);
+  plan.safety_only |= plan.joins;
   return plan;
 }
 
@@ -344,8 +359,10 @@ RunPlan PlanOf(const Capsule& capsule, const sim::ChoiceOptions& choices, std::s
   FitShapeToWorkloads(plan);
   plan.shape.clients_together = capsule.cluster.clients_together;
   plan.shape.lying_fsync = capsule.cluster.lying_fsync;
-  plan.shape.slow_founder = capsule.cluster.slow_founder;
-  plan.shape.slow_founder_factor = capsule.cluster.slow_founder_factor;
+  plan.shape.founding.slow_founder = capsule.cluster.slow_founder;
+  plan.shape.founding.slow_founder_factor = capsule.cluster.slow_founder_factor;
+  plan.shape.founding.by_joining = capsule.cluster.founded_by_joining;
+  plan.shape.founding.version = capsule.cluster.first_version;
   plan.shape.options_seed = capsule.cluster.options_seed;
   plan.shape.slice_units = capsule.cluster.slice_units;
   plan.shape.encrypted = capsule.cluster.encrypted;
@@ -353,7 +370,7 @@ RunPlan PlanOf(const Capsule& capsule, const sim::ChoiceOptions& choices, std::s
   ORRERY_ASSERT_THAT(options.ok(), options.status().ToString());  // The capsule was validated.
   plan.shape.options = *std::move(options);
   FitShapeToAccess(plan);
-  FitToJoining(plan);
+  plan.safety_only |= plan.joins;
   return plan;
 }
 

@@ -41,6 +41,25 @@ TEST_CASE("RunPlan: the seeds of everything draw every size, replica count, prot
         std::set<std::string_view>{"drop_method", "drop_region", "readd_store", "replace_store", "zone_outage"});
 }
 
+TEST_CASE("RunPlan: half of the seeds join, also with encryption, and clusters start at every earlier version") {
+  const Result<Scenario> scenario = LoadScenario("dense", "workloads/scenarios");
+  REQUIRE_MESSAGE(scenario.ok(), scenario.status().ToString());
+  int joined = 0;
+  int encrypted = 0;
+  std::set<uint32_t> versions;
+  for (uint64_t seed = 1; seed <= 300; ++seed) {
+    const ClusterShape shape = DrawPlan(*scenario, {.seed = seed}).shape;
+    if (!shape.finalized) versions.insert(shape.founding.version);
+    if (!shape.founding.by_joining) continue;
+    CHECK(shape.stores <= kJoinedFoundersMax);
+    ++joined;
+    encrypted += shape.encrypted ? 1 : 0;
+  }
+  CHECK((joined > 120 && joined < 180));
+  CHECK(encrypted > 15);
+  CHECK(versions == std::set<uint32_t>{1, 2, 3});
+}
+
 TEST_CASE("RunPlan: every seed has the replicas, the zones and the options of a deployment") {
   Result<Scenario> scenario = ParseScenario(
       "title = 'x'\n[cluster]\nstores = 5\nplacement = true\nreplicas = 5\nzones = ['a', 'b']\nconfig = 'c.toml'\n"

@@ -21,8 +21,8 @@ StateHash StateOf(const ChecksumResponse& answer) {
 
 }  // namespace
 
-void SimCluster::CompareReplicas(Duration patience, std::function<void(LawReport)> done) {
-  invariants_.AtEnd();
+void ClusterOperator::CompareReplicas(Duration patience, std::function<void(LawReport)> done) {
+  cluster_.invariants().AtEnd();
   Enqueue([this, patience, done = std::move(done)](ClientHost& host) {
     const Instant give_up = host.runtime().clock.Now() + patience;
     LawReport report;
@@ -38,9 +38,9 @@ void SimCluster::CompareReplicas(Duration patience, std::function<void(LawReport
 }
 
 /// All at once: an idle region writes, too, and a checksum takes its time.
-Result<SimCluster::Checksums> SimCluster::AskChecksums(ClientHost& host, RegionId region) {
+Result<ClusterOperator::Checksums> ClusterOperator::AskChecksums(ClientHost& host, RegionId region) {
   std::vector<std::pair<StoreId, Result<ChecksumResponse>>> asked;
-  for (const StoreId store : ReplicasOf(region))
+  for (const StoreId store : cluster_.ReplicasOf(region))
     asked.emplace_back(store, Status(StatusCode::kUnavailable, "not asked yet"));
   if (asked.empty()) return Status(StatusCode::kUnavailable, "nobody has a replica yet");
   TaskGroup asking(host.runtime().domain, "checksums", static_cast<uint32_t>(asked.size()));
@@ -63,7 +63,7 @@ Result<SimCluster::Checksums> SimCluster::AskChecksums(ClientHost& host, RegionI
   return answers;
 }
 
-LawReport SimCluster::CompareOnce(ClientHost& host, bool* settled) {
+LawReport ClusterOperator::CompareOnce(ClientHost& host, bool* settled) {
   std::vector<RegionId> regions{kFirstRegion};
   if (shape_.placement) {
     const Result<std::vector<KnownRegion>> known = host.kv().Regions("", "", host.DeadlineIn(seconds(5)));
@@ -83,12 +83,12 @@ LawReport SimCluster::CompareOnce(ClientHost& host, bool* settled) {
   return LawReport::Holds();
 }
 
-LawReport SimCluster::CompareRegion(ClientHost& host, RegionId region, bool* settled) {
+LawReport ClusterOperator::CompareRegion(ClientHost& host, RegionId region, bool* settled) {
   const Result<Checksums> asked = AskChecksums(host, region);
   if (!asked.ok()) return LawReport::Undecided(asked.status().ToString());
   const Checksums& answers = *asked;
   const auto led = std::find_if(answers.begin(), answers.end(),
-                                [&](const auto& answer) { return answer.first == oracle_.LeaderOf(region); });
+                                [&](const auto& answer) { return answer.first == cluster_.oracle().LeaderOf(region); });
   const auto& [first_store, first] = led == answers.end() ? answers.front() : *led;
   for (const auto& [store, answer] : answers) {
     if (answer.applied != first.applied) {
