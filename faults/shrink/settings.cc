@@ -24,6 +24,8 @@ void VisitUnusual(CapsuleCluster& cluster, Visit visit) {
   plain("slice_units", &CapsuleCluster::slice_units);
   plain("encrypted", &CapsuleCluster::encrypted);
   plain("finalized", &CapsuleCluster::finalized);
+  plain("founded_by_joining", &CapsuleCluster::founded_by_joining);
+  plain("first_version", &CapsuleCluster::first_version);
   plain("lying_fsync", &CapsuleCluster::lying_fsync);
   plain("clients_together", &CapsuleCluster::clients_together);
   plain("tikv_clients", &CapsuleCluster::tikv_clients);
