@@ -3,6 +3,7 @@
 #include <map>
 #include <string>
 
+#include "runtime/address_book.h"
 #include "runtime/clock.h"
 #include "sim/recorder_node.h"
 
