@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "runtime/address_book.h"
 #include "runtime/rpc/rpc_client.h"
 #include "server/redis/cluster/forward_message.h"
 #include "server/redis/session/forwarded_work.h"
@@ -262,6 +263,21 @@ TEST_CASE("Redis at the leader: a forwarded write that was held up overwrites no
     scene.Sleep(seconds(5));
     CHECK(scene.cluster.ProbeCount("redis.forward.not_permitted") > 0);
     CHECK(scene.Ask(scene.leader, {"GET", "k"}) == "new");
+  });
+}
+
+TEST_CASE("Redis at the leader: a message reaches its publisher's store although the leader has no address for that") {
+  LeaderScene scene;
+  scene.Tell([&] {
+    RedisVisit subscriber = scene.Connect(scene.follower);
+    scene.Ask(subscriber, {{"SUBSCRIBE", "news"}});
+    RedisVisit publisher = scene.Connect(scene.follower);
+    REQUIRE(scene.Ask(publisher, {{"INCR", "k"}}) == "1");
+    scene.Later(
+        {}, [&](sim::World& world) { world.RuntimeOf(NodeId(scene.leader)).addresses.Remove(NodeId(scene.follower)); });
+    scene.Sleep(milliseconds(1));
+    CHECK(scene.Ask(publisher, RedisCommands{{"MULTI"}, {"INCR", "k"}, {"PUBLISH", "news", "x"}, {"EXEC"}}) == "[2 1]");
+    CHECK(scene.Reply(subscriber) == "[message news x]");
   });
 }
 

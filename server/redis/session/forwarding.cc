@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/protocol/stall_watch.h"
+#include "runtime/address_book.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
@@ -78,6 +79,11 @@ class RemoteRequester final : public RedisRequester, private RedisCommitGate {
     is_sent_ = has_effect_ = false;
     outcome_ = &outcome;
     if (!ListsFit(outcome.keys)) return kLacksRoom;
+    // A store that has just joined may be unknown here, and its own subscribers would then miss the messages.
+    if (!outcome.messages.empty() && !service_.runtime().addresses.all().contains(NodeIdOf(work_.origin))) {
+      ORRERY_PROBE(service_.runtime().probes, "redis.forward.origin_unknown");
+      return kNotHere;
+    }
     if (!has_effect) return kEnded;
     // The answer of PUBLISH is known only after the commit.
     if (outcome.messages.empty()) {
