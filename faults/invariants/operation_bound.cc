@@ -32,10 +32,12 @@ void OperationBound::Judge(Scope scope, std::string circumstances) {
   scope_ = scope;
   circumstances_ = std::move(circumstances);
   if (scope == Scope::kNobody) return;
-  for (Client& client : clients_) {
-    client.counted_from = world_.Now();
-    client.failures = client.served = 0;
-  }
+  for (Client& client : clients_) client.failures = client.served = 0;
+  RestartTime();
+}
+
+void OperationBound::RestartTime() {
+  for (Client& client : clients_) client.counted_from = client.ended = world_.Now();
 }
 
 bool OperationBound::IsJudged(const Client& client) const {

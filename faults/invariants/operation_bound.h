@@ -51,6 +51,8 @@ class OperationBound final : public Invariant {
   /// Begins a phase, in which the time of every operation begins anew. `circumstances` complete the sentence of a
   /// violation after "although".
   void Judge(Scope scope, std::string circumstances);
+  /// The time of every operation begins anew, within the phase.
+  void RestartTime();
   bool IsJudged(const Client& client) const;
 
   /// The result lives as long as the invariant. Set its `has_left` before `state` is destroyed.

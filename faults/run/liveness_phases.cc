@@ -63,7 +63,7 @@ sim::RunOutcome LivenessPhases::JudgeCore(const std::set<StoreId>& outsiders, co
       bound_.Judge(OperationBound::Scope::kNobody, "");
       return true;
     }
-    const std::string behind = WhoIsBehind(core, committed);
+    const std::string behind = LookAtReplicas(core, committed);
     if (!behind.empty() && world_.Now() >= caught_up_by) {
       cluster_.Break("not-caught-up", behind + ", although " + circumstances, "");
     }
@@ -76,7 +76,12 @@ sim::RunOutcome LivenessPhases::RunHealed() {
   // Members that come and go while a client is away leave it with nobody to ask, until its operator tells it.
   if (!CanServe(cluster_, CoreWithout(cluster_, {}))) return sim::RunOutcome::kConditionMet;
   bound_.Judge(OperationBound::Scope::kAll, "all faults are healed");
-  return Await([this] { return bound_.AreAllServed(); }, kPhaseLimitInBounds * bound_.bound());
+  const SimCluster::Positions committed = cluster_.Committed();
+  const auto is_done = [&] {
+    LookAtReplicas(CoreWithout(cluster_, {}), committed);  // The final checks require that all replicas catch up.
+    return bound_.AreAllServed();
+  };
+  return Await(is_done, std::max(limit_, kPhaseLimitInBounds * bound_.bound()));
 }
 
 sim::RunOutcome LivenessPhases::Await(const std::function<bool()>& is_done, Duration span) {
@@ -95,18 +100,21 @@ sim::RunOutcome LivenessPhases::Await(const std::function<bool()>& is_done, Dura
   return sim::RunOutcome::kConditionMet;
 }
 
-std::string LivenessPhases::WhoIsBehind(const std::set<StoreId>& core, const SimCluster::Positions& positions) const {
+std::string LivenessPhases::LookAtReplicas(const std::set<StoreId>& core, const SimCluster::Positions& positions) {
+  const ClusterOracle& oracle = cluster_.oracle();
+  std::string first;
   for (const auto& [region, position] : positions) {
-    if (cluster_.oracle().region_laws().WasAbsorbed(region)) continue;
+    if (oracle.region_laws().WasAbsorbed(region)) continue;
+    std::set<StoreId> current = core;
     for (const StoreId store : cluster_.ReplicasOf(region)) {
-      const LogIndex applied = cluster_.oracle().StandingOf(store, region).value_or(ClusterOracle::Standing()).applied;
-      if (!core.contains(store) || applied >= position) continue;
-      return fmt::format(
-          "region {}: store {} has applied {} of the {} entries that were committed when the faults froze",
-          region.value(), store.value(), applied.value(), position.value());
+      const LogIndex applied = oracle.StandingOf(store, region).value_or(ClusterOracle::Standing()).applied;
+      if (applied >= position || current.erase(store) == 0 || !first.empty()) continue;
+      first = fmt::format("region {}: store {} has applied {} of the {} entries that were committed before this phase",
+                          region.value(), store.value(), applied.value(), position.value());
     }
+    if (!oracle.ElectorateOf(region).IsQuorum(current)) bound_.RestartTime();
   }
-  return "";
+  return first;
 }
 
 void LivenessPhases::NotePhase(const std::string& words) {

@@ -34,8 +34,9 @@ class LivenessPhases {
   /// Runs the world until `is_done`, which is asked at regular times, holds, or until `span` has passed.
   sim::RunOutcome Await(const std::function<bool()>& is_done, Duration span);
   sim::RunOutcome JudgeCore(const std::set<StoreId>& outsiders, const std::string& circumstances);
-  /// Empty if every replica in `core` has applied its region's position; otherwise the first that has not, in words.
-  std::string WhoIsBehind(const std::set<StoreId>& core, const SimCluster::Positions& positions) const;
+  /// Empty if every replica in `core` has applied its region's position; otherwise the first that has not, in words. No
+  /// operation's time counts while those that have are no quorum: the region then waits for a copy of its data.
+  std::string LookAtReplicas(const std::set<StoreId>& core, const SimCluster::Positions& positions);
   void NotePhase(const std::string& words);
 
   SimCluster& cluster_;
