@@ -28,7 +28,7 @@ constexpr Duration kPatientOperationTimeout = seconds(90);
 
 /// A client that has been served often enough slows down, so that waiting for others costs little CPU time.
 Duration RestAfter(uint32_t served) {
-  constexpr uint32_t kDoublingsMax = 4;
+  constexpr uint32_t kDoublingsMax = 2;  // The next phase has to wait out the last rest.
   if (served < OperationBound::kServedMin) return Duration(0);
   return milliseconds(250 << std::min(served - OperationBound::kServedMin, kDoublingsMax));
 }
