@@ -32,7 +32,7 @@ class ScannedCluster {
 
   std::string OverwriteAndScan() {
     cluster.RunOnOperator("write", [](ClientHost& host) {
-      for (int i = 0; i < 10; ++i) {
+      for (int i = 0; i < 30; ++i) {
         const auto transaction = host.transactions().Begin({}, host.DeadlineIn(seconds(5))).value();
         REQUIRE(transaction->Put("a", "1", host.DeadlineIn(seconds(5))).ok());
         REQUIRE(transaction->Commit(host.DeadlineIn(seconds(5))).ok());
@@ -64,6 +64,7 @@ TEST_CASE_FIXTURE(ScannedCluster,
 TEST_CASE("Final scan: a log that is not cut is reported") {
   StoreOptions options;
   options.region.log_entries_min = 2;
+  options.region.sleep_after_ticks = 0;  // A region cuts its log before it sleeps.
   options.region.log_gc_ticks = 1'000'000;
   CHECK(ScannedCluster(options).OverwriteAndScan() == "work-left/log");
 }

@@ -118,7 +118,7 @@ std::string LivenessPhases::LookAtReplicas(const std::set<StoreId>& core, const 
 }
 
 void LivenessPhases::NotePhase(const std::string& words) {
-  if (world_.trace() != nullptr) world_.trace()->Line(world_.Now().count(), 0, "nemesis", "phase", words);
+  if (world_.trace() != nullptr) world_.trace()->Line(world_.Now().count(), 0, "run", "phase", words);
 }
 
 }  // namespace orrery::faults

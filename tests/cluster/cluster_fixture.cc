@@ -97,6 +97,9 @@ Cluster::~Cluster() {
   ORRERY_ASSERT_THAT(violations.empty() != expects_violation_,
                      violations.empty() ? "no invariant was broken" : violations[0]);
   ORRERY_ASSERT_THAT(simulated_->unexplained_exit().empty(), simulated_->unexplained_exit());
+  // The nodes refer to the invariants, and those to the world.
+  for (const NodeId node : world_->nodes()) world_->Crash(node, sim::CrashKind::kProcessKill);
+  simulated_.reset();
 }
 
 void Cluster::StepWallClock(NodeId node, Duration step) {
