@@ -99,11 +99,11 @@ OperationOutcome WorkloadClient::OutcomeOf(const Status& status) const {
   if (SaysRedisHasNoRoom(status)) {
     if (is_real || observer->IsSpaceLow()) return OperationOutcome::Refused(RefusalCause::kNoSpace);
     if (!observer->WasMemoryShort()) return OperationOutcome::Unexplained(status);
-    // The shortage may be long over. Once no fault is left, the availability invariants demand that writes succeed.
+    // The shortage may be long over. After the safety phase, OperationBound demands that writes succeed.
     const bool is_calm = observer->LongestCalm(seconds(1)) >= seconds(1);
     return is_calm ? OperationOutcome::Failed() : OperationOutcome::Refused(RefusalCause::kNoMemory);
   }
-  // Clients retry these, overload included, until their deadline. The availability invariants demand the cause.
+  // Clients retry these, overload included, until their deadline. OperationBound demands a success in the end.
   if (IsRetryable(code) || code == StatusCode::kClosed) return OperationOutcome::Failed();
   if (LacksSpace(status)) return OperationOutcome::Refused(RefusalCause::kNoSpace);
   if (code == StatusCode::kVersionMismatch) {

@@ -196,7 +196,7 @@ class Simulation {
            std::ranges::any_of(modules_, &ModuleWorkload::has_failed);
   }
 
-  /// The watches know of no earlier trouble, so this also waits out what a store refuses after a long pause.
+  /// A store refuses requests for a while after a long pause, so this also waits until none does.
   bool Initialise() {
     cluster_.Initialise();
     PauseWatch pauses;
