@@ -2,8 +2,8 @@
 
 #include <fmt/core.h>
 
+#include "faults/inject/faulty_sites.h"
 #include "faults/inject/low_memory.h"
-#include "sim/sim_probes.h"
 
 namespace orrery::faults {
 namespace {
@@ -102,7 +102,7 @@ void FaultExecutor::StopAndHeal() {
   stopped_ = true;
   regions_.Stop();
   world_.HealNetwork();
-  world_.EndBuggifySite(sim::kEverySite);
+  for (const std::string_view site : kFaultySites) world_.EndBuggifySite(site);
   world_.SetNetworkOptions(calm_network_);
   for (const StoreId store : cluster_.stores()) {
     const NodeId node = NodeIdOf(store);

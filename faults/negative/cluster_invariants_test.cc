@@ -7,6 +7,7 @@
 
 #include "faults/cluster/sim_cluster.h"
 #include "faults/inject/fault_executor.h"
+#include "faults/inject/faulty_sites.h"
 #include "faults/invariants/outcome_watch.h"
 #include "faults/run/simulation.h"
 #include "faults/scenario/knobs.h"
@@ -134,14 +135,20 @@ TEST_CASE("Run invariants: the runs of these tests pass without sabotage") {
   CHECK(RunPlanned(FaultlessPlan(true), {}).outcome == "ok");
 }
 
-TEST_CASE("Healing: it ends every Buggify site") {
+TEST_CASE("Healing: it ends the Buggify sites that are faults, and the others can be ended at once") {
   sim::World world({.choices = {.seed = 1, .buggify_active = 1}});
   SimCluster cluster(world, {});
   FaultExecutor executor(cluster, nullptr);
   const auto is_active = [&world](std::string_view site) { return world.probes().Buggify(site.data(), 1); };
-  CHECK(std::ranges::count_if(sim::AllBuggifySites(), is_active) > 50);
+  const auto harmless = std::ranges::count_if(sim::AllBuggifySites(), is_active) -
+                        std::ranges::count_if(kFaultySites, [&](std::string_view site) {
+                          return is_active(site) && std::ranges::count(sim::AllBuggifySites(), site) > 0;
+                        });
   executor.StopAndHeal();
-  CHECK(std::ranges::count_if(sim::AllBuggifySites(), is_active) == 0);
+  CHECK(std::ranges::none_of(kFaultySites, is_active));
+  CHECK(std::ranges::count_if(sim::AllBuggifySites(), is_active) == harmless);
+  world.EndBuggifySite(sim::kEverySite);
+  CHECK(std::ranges::none_of(sim::AllBuggifySites(), is_active));
 }
 
 TEST_CASE("Run invariants: operations that fail are reported in the first phase that judges them") {

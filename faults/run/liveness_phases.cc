@@ -74,7 +74,11 @@ sim::RunOutcome LivenessPhases::JudgeCore(const std::set<StoreId>& outsiders, co
 
 sim::RunOutcome LivenessPhases::RunHealed() {
   // Members that come and go while a client is away leave it with nobody to ask, until its operator tells it.
-  if (!CanServe(cluster_, CoreWithout(cluster_, {}))) return sim::RunOutcome::kConditionMet;
+  const auto is_known = [this](StoreId store) { return cluster_.KnownToClients(store); };
+  if (std::ranges::none_of(cluster_.Holders(), is_known)) {
+    ORRERY_PROBE(world_.probes(), "faults.phase.no_store_known");
+    return sim::RunOutcome::kConditionMet;
+  }
   bound_.Judge(OperationBound::Scope::kAll, "all faults are healed");
   const SimCluster::Positions committed = cluster_.Committed();
   const auto is_done = [&] {

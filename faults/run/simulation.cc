@@ -38,6 +38,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/slice_limit.h"
 #include "runtime/runtime.h"
+#include "sim/sim_probes.h"
 #include "sim/sim_sizes.h"
 #include "sim/trace.h"
 #include "sim/world.h"
@@ -142,6 +143,7 @@ class Simulation {
       return;
     }
     crashes_.Stop();
+    if (!plan_.joins) world_.EndBuggifySite(sim::kEverySite);  // A drill keeps the harmless sites.
     if (!Progressed(phases_.RunFrozen(random_.Split("frozen")), "frozen", "the phase ended early") || Broken()) return;
     if (plan_.safety_only) {
       if (Settle() && Finish()) Compare();
