@@ -21,8 +21,8 @@ namespace {
 
 class ScannedCluster {
  public:
-  explicit ScannedCluster(const StoreOptions& options = {})
-      : cluster(world, {.stores = 1, .placement = true, .options = options, .finalized = true}) {
+  explicit ScannedCluster(const StoreOptions& options = {}, uint32_t stores = 1)
+      : cluster(world, {.stores = stores, .placement = true, .options = options, .finalized = true}) {
     cluster.Initialise();
     REQUIRE(world.RunUntil([&] { return cluster.initialised(); }, seconds(60)) == sim::RunOutcome::kConditionMet);
   }
@@ -66,7 +66,7 @@ TEST_CASE("Final scan: a log that is not cut is reported") {
   options.region.log_entries_min = 2;
   options.region.sleep_after_ticks = 0;  // A region cuts its log before it sleeps.
   options.region.log_gc_ticks = 1'000'000;
-  CHECK(ScannedCluster(options).OverwriteAndScan() == "work-left/log");
+  CHECK(ScannedCluster(options, 3).OverwriteAndScan() == "work-left/log");
 }
 
 TEST_CASE_FIXTURE(ScannedCluster, "Stalls: they end with the faults, and no other begins") {

@@ -6,6 +6,7 @@
 #include "client/pd_client.h"
 #include "client/upgrade_client.h"
 #include "faults/cluster/sim_cluster.h"
+#include "faults/invariants/clock_watch.h"
 #include "faults/invariants/store_inspection.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
@@ -105,6 +106,11 @@ Cluster::~Cluster() {
 void Cluster::StepWallClock(NodeId node, Duration step) {
   world_->StepWallClock(node, step);
   simulated_->invariants().OnFault({.kind = faults::FaultKind::kWallStep, .targets = {node}, .amount = step.count()});
+}
+
+void Cluster::ExpectTimeAhead(Duration lead) {
+  const Duration time = Duration(world_->wall_epoch().nanos) + world_->Now() + lead;
+  simulated_->invariants().Get<faults::ClockWatch>().OnTimeSet(static_cast<uint64_t>(time / milliseconds(1)));
 }
 
 void Cluster::ExpectExit(StoreId store, StatusCode code) {
@@ -311,6 +317,7 @@ bool Cluster::AwaitEqual(const std::vector<StoreId>& stores, RegionId region) {
 
 void Cluster::Crash(StoreId store, sim::CrashKind kind) {
   world_->Crash(NodeIdOf(store), kind);
+  simulated_->invariants().OnFault({.kind = faults::FaultKind::kKill, .targets = {NodeIdOf(store)}});
 }
 
 void Cluster::Boot(StoreId store) {

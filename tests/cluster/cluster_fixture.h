@@ -81,6 +81,8 @@ class Cluster {
   void ExpectForgedRequests();
   /// As World::StepWallClock, but the invariants are told.
   void StepWallClock(NodeId node, Duration step);
+  /// An operator is about to move the cluster's time so far ahead of the true time.
+  void ExpectTimeAhead(Duration lead);
 
   /// What a client did: runs as a fiber of the client node until it returns. False, and killed, if it did
   /// not within `limit`.

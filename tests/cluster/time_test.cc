@@ -69,6 +69,7 @@ TEST_CASE("Time: a client that takes all timestamps does not move it") {
 TEST_CASE("Time: a lead survives a restart, is reported, and shrinks") {
   TimeScene scene;
   CHECK(scene.Advance(uint64_t{1} << 50).code() == StatusCode::kInvalidArgument);
+  scene.cluster.ExpectTimeAhead(milliseconds(20'500));
   REQUIRE(scene.Advance(20'500).ok());
   CHECK(scene.cluster.Page(StoreId(1), "/metrics").find("orrery_pd_time_lead_seconds 20.") != std::string::npos);
   scene.cluster.Crash(StoreId(1));

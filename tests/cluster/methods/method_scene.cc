@@ -79,6 +79,7 @@ MethodScene::MethodScene(Stage stage) : cluster_(OptionsOf(stage)) {
                 {.has_engine = false});
   world.Boot(NodeIdOf(kCaller.store));
   cluster_.ExpectForgedRequests();
+  cluster_.ExpectTimeAhead(minutes(2));  // The sample of AdvanceTime does that.
   Ask(KvMethod::kIdentify);
   if (stage == Stage::kUninitialised) return;
   REQUIRE(cluster_.Initialise().ok());

@@ -333,7 +333,11 @@ void CollectAllGarbage(RoutingClient& client) {
   const uint64_t old = client.Now() - 1;  // Stores still serve the timestamp just before the safe point.
   pdpb::UpdateGCSafePointRequest advance;
   advance.set_safe_point(client.Now());
-  CHECK(client.AskPd("/pdpb.PD/UpdateGCSafePoint", {advance.SerializeAsString()}).status == "0");
+  const RoutingClient::Answer advanced = client.AskPd("/pdpb.PD/UpdateGCSafePoint", {advance.SerializeAsString()});
+  CHECK(advanced.status == "0");
+  pdpb::UpdateGCSafePointResponse response;
+  CHECK(response.ParseFromString(advanced.messages.at(0)));
+  CHECK_MESSAGE(response.new_safe_point() > old, response.ShortDebugString());
   while (!client.ReadKey(kBystanderKeyspace, "a", old).has_error()) client.Sleep(seconds(5));
   client.Sleep(seconds(70));
 }
