@@ -199,7 +199,7 @@ TEST_CASE("Redis executor: a write between a script's read and the registration 
   scene.Tell([&] {
     RedisVisit cached = ConnectWithCache(scene, scene.follower);
     RedisVisit writer = scene.Connect(scene.leader);
-    if (changes_group) REQUIRE(scene.Ask(writer, {{"XADD", "k", "1-1", "a", "1"}}) == "1-1");
+    if (changes_group) REQUIRE(scene.Ask(writer, {{"DEL", "k"}, {"XADD", "k", "1-1", "a", "1"}}) == "1-1");
     int stale = 0;
     for (int round = 1; round <= 30; ++round) {
       // The parts of the reply keep the two apart.
