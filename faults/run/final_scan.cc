@@ -104,7 +104,7 @@ std::optional<Leftover> FindUncutLog(StoreId id, StoreData& data) {
     if (region == kPdRegion || !peer->is_leader()) continue;
     const raft::Raft& raft = peer->raft();
     const LogIndex last = raft.log().last_index();
-    const auto has_all = [last](const raft::Progress& member) { return member.match == last; };
+    const auto has_all = [&](const raft::Progress& member) { return member.peer == raft.id() || member.match == last; };
     const uint64_t entries = last.value() + 1 - raft.log().first_index().value();
     if (entries <= std::max(kept + kept / 2 + 2, kEntriesOfSleeperMax) ||
         !std::ranges::all_of(raft.progress(), has_all))
