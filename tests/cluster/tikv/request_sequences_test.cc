@@ -36,7 +36,7 @@ std::vector<Bytes> SequenceKeys() {
   return {Bytes(1, '\0'), "a", "abcd", "\xff\xfe", Bytes(kKeyBytesMax, 'k')};
 }
 
-/// The names under which requests hold back garbage collection. The generator has the last two among its own.
+/// The names under which requests hold back garbage collection. The generator adds others.
 std::vector<Bytes> ServiceNames() {
   return {"backup", "gc_worker", Bytes(1, '\0'), Bytes(256, 'n'), "\xff\xfe\"\n", "raft"};
 }
@@ -324,7 +324,11 @@ void CheckPdPagesAreJson(Cluster& cluster) {
 
 /// Moves the safe point past everything that the clients left, and waits for the stores to act on it.
 void CollectAllGarbage(RoutingClient& client) {
-  for (const Bytes& name : ServiceNames()) {
+  pdpb::GetGCStateResponse state;
+  CHECK(state.ParseFromString(client.AskPd("/pdpb.PD/GetGCState", {Bytes()}).messages.at(0)));
+  std::vector<Bytes> names = ServiceNames();
+  for (const pdpb::GCBarrierInfo& barrier : state.gc_state().gc_barriers()) names.push_back(barrier.barrier_id());
+  for (const Bytes& name : names) {
     pdpb::DeleteGCBarrierRequest release;
     release.set_barrier_id(name);
     client.AskPd("/pdpb.PD/DeleteGCBarrier", {release.SerializeAsString()});
