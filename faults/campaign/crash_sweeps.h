@@ -22,7 +22,7 @@ namespace orrery::faults {
 /// files, as they do without sweeps.
 class CrashSweeps {
  public:
-  /// Of the CPU time of the seeds. The runs that are under way when it is reached may exceed it.
+  /// Sweeps may take this share of the seeds' CPU time. The runs that are under way when it is reached may exceed it.
   static constexpr double kCpuShare = 0.05;
   /// A procedure is rare if at most one of so many seeds has entered it.
   static constexpr uint64_t kRareOneIn = 20;

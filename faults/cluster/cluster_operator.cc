@@ -159,10 +159,8 @@ void ClusterOperator::CheckMembersStand(const MembersResponse& now) {
 
 void ClusterOperator::AskToTransfer(StoreId to) {
   if (jobs_.size() >= kOperatorJobsMax) return;
-  Enqueue([this, to](ClientHost& host) {
-    transferring_ = true;
+  Enqueue([to](ClientHost& host) {
     host.admin().TransferLeader(to, host.DeadlineIn(kTransferPatience)).IgnoreError();  // It may not be possible.
-    transferring_ = false;
   });
 }
 

@@ -50,8 +50,6 @@ class ClusterOperator {
   void Spawn(FiberName name, Job body);
 
   bool idle() const { return jobs_.empty() && !is_busy_; }
-  /// It is having leadership handed over just now.
-  bool transferring() const { return transferring_; }
 
  private:
   using Checksums = std::vector<std::pair<StoreId, ChecksumResponse>>;
@@ -87,7 +85,6 @@ class ClusterOperator {
   MembershipLaw membership_law_;
   std::vector<Job> jobs_;
   bool is_busy_ = false;
-  bool transferring_ = false;
   bool initialised_ = false;
 };
 

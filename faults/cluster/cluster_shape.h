@@ -71,7 +71,7 @@ struct ClusterShape {
   std::map<StoreId, Doors> public_addresses;
   /// False: a store that ends itself stays down, and keeps its disk.
   bool restarts_stores = true;
-  /// Of the operator and all clients, which then speak our own protocol. Without it each draws its own.
+  /// If set, the operator and all clients use these options and the native protocol. Otherwise each draws its own.
   std::optional<ClientOptions> client_options;
   /// May be null. Adjusts a store's configuration each time it boots; it cannot replace the observers.
   std::function<void(StoreConfig&)> configure;

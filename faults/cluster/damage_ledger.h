@@ -36,7 +36,7 @@ class DamageLedger {
   bool TryShrink(RegionId region);
   /// Says that `store` was given damage it may notice at any time. Requires: a member.
   void MarkDamaged(StoreId store);
-  /// The same for damage that checksums show. Where stores scrub and rebuild themselves, the operator leaves it to
+  /// Records damage that checksums show. If stores scrub and rebuild themselves, the operator leaves the repair to
   /// them.
   void MarkRotten(StoreId store);
   /// The operator will replace those too.

@@ -53,7 +53,7 @@ class Machines {
   /// From now on it is never booted.
   void SwitchOffForGood(StoreId machine) { machines_.at(machine).is_gone = true; }
   /// Holds all machines down, and drops the listeners. Their nodes may then be given to another cluster.
-  /// One that is released and booted again starts from a cluster file, and nobody observes it.
+  /// A machine that is released and booted again starts from a cluster file, and nobody observes it.
   void Retire();
 
   /// The disk is empty from now on. Requires: the machine is down.

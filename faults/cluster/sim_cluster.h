@@ -183,7 +183,6 @@ class SimCluster {
     operator_.CompareReplicas(patience, std::move(done));
   }
   void RunOnOperator(FiberName name, ClusterOperator::Job body) { operator_.Spawn(name, std::move(body)); }
-  bool Transferring() const { return operator_.transferring(); }
   bool OperatorIdle() const { return operator_.idle(); }
 
  private:

@@ -25,7 +25,6 @@ class FaultExecutor {
   /// that is down, a budget that is used up); then nothing was done.
   Status Execute(const FaultEntry& fault);
   /// Nothing begins any more; what is in force ends: network healed, disks well, everybody up and awake.
-  /// Every Buggify site ends too.
   void StopAndHeal();
   /// Begins faults that last until the next StopAndHeal. The witness is not told of them, because a replay chooses them
   /// anew. Requires: StopAndHeal has been called, and the faults need no later step.

@@ -27,7 +27,7 @@ class ClusterOracle::Eyes final : public StoreObserver {
   }
   void OnSnapshotInstalled(RegionId region, PeerId, LogIndex index, Term term) override {
     replicas_[region].applied = index;
-    ++oracle_.installs_[region];
+    ++oracle_.installs_;
     const auto known = oracle_.entries_.find({region, index});
     if (known == oracle_.entries_.end() || known->second.term == term) return;
     oracle_.Break(
@@ -80,7 +80,7 @@ class ClusterOracle::Eyes final : public StoreObserver {
     led_.erase(region);
     if (region != kFirstRegion) replicas_.erase(region);
   }
-  void OnSnapshotTaken(RegionId, uint64_t chunks) override { chunks_taken = chunks; }
+  void OnSnapshotTaken(RegionId, uint64_t) override {}
   void OnLeader(RegionId region, PeerId peer, Term term) override { oracle_.OnLeader(store_, region, peer, term); }
   void OnStarted(RegionId region, const raft::RaftView& view) override {
     if (durability) durability->OnStarted(region, view);
@@ -145,7 +145,6 @@ class ClusterOracle::Eyes final : public StoreObserver {
   }
 
   std::optional<LogDurability> durability;
-  uint64_t chunks_taken = 0;
   bool may_not_run = false;
 
  private:
@@ -218,17 +217,6 @@ void ClusterOracle::OnDiskLost(StoreId store) {
   eyes_.at(store)->OnDiskLost();
 }
 
-uint64_t ClusterOracle::InstallsOf(RegionId region) const {
-  const auto found = installs_.find(region);
-  return found == installs_.end() ? 0 : found->second;
-}
-
-uint64_t ClusterOracle::installs() const {
-  uint64_t all = 0;
-  for (const auto& [region, count] : installs_) all += count;
-  return all;
-}
-
 size_t ClusterOracle::EntriesOf(RegionId region) const {
   const auto of_region = [region](const auto& entry) { return entry.first.first == region; };
   return static_cast<size_t>(std::count_if(entries_.begin(), entries_.end(), of_region));
@@ -260,11 +248,6 @@ std::optional<ClusterOracle::Standing> ClusterOracle::StandingOf(StoreId store, 
 StoreId ClusterOracle::LeaderOf(RegionId region) const {
   const auto found = led_.find(region);
   return found == led_.end() ? StoreId() : found->second.leader;
-}
-
-uint64_t ClusterOracle::ChunksTakenBy(StoreId store) const {
-  const auto found = eyes_.find(store);
-  return found == eyes_.end() ? 0 : found->second->chunks_taken;
 }
 
 void ClusterOracle::OnConf(RegionId region, LogIndex applied, const raft::ConfState& conf) {

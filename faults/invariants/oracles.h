@@ -88,7 +88,6 @@ class ClusterOracle {
   void OnHealed() { snapshots_since_healing_.clear(); }
   /// How many snapshots of one region were begun to be sent to the store that was sent most of them.
   Seen SnapshotsSinceHealing() const;
-  Term highest_term() const { return highest_term_; }
   uint64_t elections() const { return leaders_.size(); }
   /// How often a replica of this store became leader.
   uint64_t LeadershipsOf(StoreId store) const;
@@ -101,9 +100,8 @@ class ClusterOracle {
     LogIndex applied;
   };
   std::optional<Standing> StandingOf(StoreId store, RegionId region = kFirstRegion) const;
-  /// How many snapshots of this region, and of all, were installed anywhere.
-  uint64_t InstallsOf(RegionId region) const;
-  uint64_t installs() const;
+  /// How many snapshots were installed anywhere.
+  uint64_t installs() const { return installs_; }
   /// How many entries of the region's log have taken effect anywhere.
   size_t EntriesOf(RegionId region) const;
   /// The peer that won the region's latest election; invalid before the first.
@@ -117,8 +115,6 @@ class ClusterOracle {
   const SnapshotCost& costliest_snapshot() const { return costliest_snapshot_; }
   /// How often a replica has hashed its state.
   uint64_t hashes() const { return hashes_; }
-  /// How many chunks the store has taken of the snapshot that it is, or was last, being sent.
-  uint64_t ChunksTakenBy(StoreId store) const;
   /// The newest that any replica counts by; empty before there is one.
   const Electorate& electorate() const { return ElectorateOf(kFirstRegion); }
   const Electorate& ElectorateOf(RegionId region) const;
@@ -149,7 +145,7 @@ class ClusterOracle {
   StoreId deposed_;
   std::array<Seen, kMomentCount> seen_;
   RegionId latest_region_ = kFirstRegion;
-  std::map<RegionId, uint64_t> installs_;
+  uint64_t installs_ = 0;
   std::map<std::pair<StoreId, RegionId>, uint64_t> snapshots_since_healing_;
   Term highest_term_;
   struct Voters {

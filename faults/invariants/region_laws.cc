@@ -166,17 +166,6 @@ void RegionLaws::OnLeaseRead(StoreId store, RegionId region) {
          "");
 }
 
-std::vector<RegionId> RegionLaws::OtherHoldersOf(StoreId store, RegionId region) const {
-  std::vector<RegionId> holders;
-  if (!held_.contains(store) || !newest_.contains(region)) return holders;
-  const Region& wanted = newest_.at(region);
-  for (const auto& [id, held] : held_.at(store)) {
-    if (id == region || held.region.members.empty()) continue;
-    if (RangesOverlap(held.region.begin, held.region.end, wanted.begin, wanted.end)) holders.push_back(id);
-  }
-  return holders;
-}
-
 size_t RegionLaws::ReplicasOn(StoreId store) const {
   const auto found = held_.find(store);
   return found == held_.end() ? 0 : found->second.size();

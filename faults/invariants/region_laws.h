@@ -45,13 +45,6 @@ class RegionLaws {
 
   /// The newest that any replica has applied, by id; without the placement driver's group.
   const std::map<RegionId, Region>& regions() const { return newest_; }
-  /// Whether some running store's replica of it takes part in a merge.
-  bool IsMerging(RegionId region) const {
-    for (const auto& [store, replicas] : held_) {
-      if (const auto held = replicas.find(region); held != replicas.end() && held->second.merging) return true;
-    }
-    return false;
-  }
   bool WasAbsorbed(RegionId region) const { return absorbed_.contains(region); }
   /// The last state of the region that followed from `version` by splits alone; nullptr if it never existed.
   const Region* LastBeforeMerge(RegionId region, uint64_t version) const;
@@ -60,8 +53,6 @@ class RegionLaws {
   bool HadBorderIn(ByteView first, ByteView last) const;
   /// The placement driver's group, likewise; without members if there is none.
   const Region& driver_group() const { return driver_group_; }
-  /// The store's replicas of other regions that, as far as it has applied them, still hold keys of `region`.
-  std::vector<RegionId> OtherHoldersOf(StoreId store, RegionId region) const;
   /// How many replicas the store has, without the placement driver's.
   size_t ReplicasOn(StoreId store) const;
   /// Empty if the newest regions cover every key once, and each of their members holds exactly that, and no

@@ -16,9 +16,10 @@ namespace orrery::faults {
 
 class DiskCrashes;
 
-/// Ends a run with the loss of a majority instead of the liveness phase: stores fail for good while faults are in force
-/// and clients write, `orrery recover` runs on the disks of the others, with crashes, and the new cluster is checked.
-/// docs/internals/simulated-workloads.md lists the invariants. Everything is drawn from `random`. Between events only.
+/// Ends a run with the loss of a majority instead of its last two phases: stores fail for good while faults are in
+/// force and clients write, `orrery recover` runs on the disks of the others, with crashes, and the new cluster is
+/// checked. docs/internals/simulated-workloads.md lists the invariants. Everything is drawn from `random`. Between
+/// events only.
 class RecoveryDrill {
  public:
   /// The references outlive the drill, which outlives the world's processes. Requires: a placement driver.

@@ -56,7 +56,7 @@ struct SimulationOptions {
   WallTime wall_epoch = sim::kDefaultWallEpoch;
   /// "bank:wrong-total": checks that workload after each of its operations, and ends the run once it fails like that.
   std::string stop_at;
-  /// Tells the liveness invariants that every operation of a workload failed: a run that still passes was not judged.
+  /// Tells OperationBound that every operation of a workload failed: a run that still passes was not judged.
   bool deny_successes = false;
 };
 

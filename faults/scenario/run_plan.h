@@ -23,7 +23,7 @@ struct RunPlan {
   /// After the healing, the data is read and the replicas are compared. The run does not wait for placement, garbage
   /// collection or sleep.
   bool safety_only = false;
-  bool loses_majority = false;  ///< A RecoveryDrill takes the place of the liveness phase.
+  bool loses_majority = false;  ///< A RecoveryDrill takes the place of the last two phases.
   bool joins = false;           ///< A JoiningDrill follows, and `safety_only` is set.
   std::vector<WorkloadPlan> workloads;
   /// Drawn anew while it runs; empty for a capsule.
