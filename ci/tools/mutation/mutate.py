@@ -155,7 +155,8 @@ def report(sample: Sequence[Mutant], verdicts: Mapping[int, Verdict], clean: Seq
     ways = collections.Counter(verdict.witness.failure.split("/")[0] for verdict in verdicts.values()
                                if verdict.status == CAUGHT and verdict.witness)
     idle = idle_conditions(sample, verdicts)
-    summary = [folders, "", *idle, "", "caught by: " + (", ".join(f"{count} {way}" for way, count in ways.most_common()) or "nothing"),
+    caught_by = ", ".join(f"{count} {way}" for way, count in ways.most_common()) or "nothing"
+    summary = [folders, "", *idle, "", f"caught by: {caught_by}",
                *(f"CLEAN SEED FAILED: {line}" for line in failed), f"repeat with: {command}"]
     rows = [{"number": number, "mutant": sample[number].name, "code": sample[number].code, "class": verdict.status,
              "differing seeds": verdict.differing_seeds, "runs": verdict.runs, "CPU s": round(verdict.cpu_seconds, 1),

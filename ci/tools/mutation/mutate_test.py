@@ -78,7 +78,8 @@ class Report(unittest.TestCase):
         cases = [("operand", "&&", NEVER_DIFFERS), ("operand", "||", NEVER_DIFFERS), ("never", "", NEVER_DIFFERS),
                  ("boundary", "<", NEVER_DIFFERS), ("statement", "x", NEVER_DIFFERS), ("operand", "&&", UNNOTICED),
                  ("always", "", NEVER_REACHED)]
-        sample = [Mutant("pd/a.cc", line, 1, kind, line, f"c{line}", 0, 1, detail) for line, (kind, detail, _) in enumerate(cases)]
+        sample = [Mutant("pd/a.cc", line, 1, kind, line, f"c{line}", 0, 1, detail)
+                  for line, (kind, detail, _) in enumerate(cases)]
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         with mock.patch.object(mutate, "write_result", return_value=folder / "x.json"), mock.patch.object(mutate, "say") as say:
             mutate.report(sample, {number: Verdict(case[2]) for number, case in enumerate(cases)}, [], "ci/mutate")
