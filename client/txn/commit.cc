@@ -22,6 +22,8 @@ constexpr size_t kAsyncKeyBytesMax = 4096;
 /// More of one region goes in several requests.
 constexpr TunableSize kChunkKeysMax("size.client.commit_keys", RegionCaller::kRequestKeysMax);
 constexpr TunableSize kChunkBytesMax("size.client.commit_bytes", RegionCaller::kRequestBytesMax);
+/// Time to find an expired lock and to remove it.
+constexpr Duration kExpiryMargin = seconds(1);
 constexpr TunableDuration kBehindPatience("timeout.client.background_commit", seconds(20), milliseconds(1));
 
 Status UnknownBecauseOf(const Status& why) {
@@ -298,6 +300,8 @@ bool Commit::AcceptLackOfSpace(std::span<const Bytes> keys, Deadline deadline) {
 }
 
 Status Commit::PrewriteChunk(const Route& route, std::span<const Bytes> keys, Deadline deadline) {
+  // A pessimistic lock that is still there then has an owner who renews it.
+  const Deadline owner_lives = Deadline::After(parts_.runtime.clock.Now(), plan_->lock_life + kExpiryMargin);
   const auto attempt = [&]() -> NextTry {
     kvrpcpb::PrewriteRequest request = PrewriteRequestFor(keys);
     request.mutable_context()->set_is_retry_request(asked_);
@@ -325,12 +329,13 @@ Status Commit::PrewriteChunk(const Route& route, std::span<const Bytes> keys, De
                     std::string(answer.message()) + " by transaction " + std::to_string(locks.front().lock_version()));
     }
     // Optimistic transactions that prewrite in several requests can block each other, unseen by deadlock detection.
-    // Every such cycle has one that waits for a younger one, whose commit would be a conflict anyway.
-    const auto younger = [&](const kvrpcpb::LockInfo& lock) {
-      return lock.lock_version() > plan_->start.value() ||
-             (plan_->avoids_reservations && lock.lock_type() == kvrpcpb::PessimisticLock);
+    // Every such cycle has one that waits for a younger one, whose commit would be a conflict anyway, or for a
+    // pessimistic one, which never gives way itself.
+    const bool yields = plan_->avoids_reservations || owner_lives.PassedAt(parts_.runtime.clock.Now());
+    const auto may_wait_for_us = [&](const kvrpcpb::LockInfo& lock) {
+      return lock.lock_version() > plan_->start.value() || (yields && lock.lock_type() == kvrpcpb::PessimisticLock);
     };
-    const auto rival = std::find_if(locks.begin(), locks.end(), younger);
+    const auto rival = std::find_if(locks.begin(), locks.end(), may_wait_for_us);
     // One that reserves holds keys while it waits, even with a single request.
     const bool may_deadlock = plan_->reserves || (plan_->locked.empty() && keys.size() < plan_->mutations.size());
     if (may_deadlock && rival != locks.end() && clear.ok() && !*clear) {

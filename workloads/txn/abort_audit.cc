@@ -62,7 +62,9 @@ std::string_view AbortAudit::Unexplained(Id id) const {
   const Txn& txn = txns_[id];
   const auto conflict = [&] {
     return HasRival(txn, [&](const Txn& rival) {
-      return rival.MayCommitAfter(txn.start) || (txn.plan.keys.size() > 1 && rival.start > txn.start);
+      // A transaction that holds other keys gives way to a younger one, or to a pessimistic one that was running.
+      const bool has_precedence = rival.start > txn.start || (rival.plan.pessimistic && rival.next > id);
+      return rival.MayCommitAfter(txn.start) || (txn.plan.keys.size() > 1 && has_precedence);
     });
   };
   const auto deadlock = [&] {

@@ -58,6 +58,23 @@ TEST_CASE("Crossed prewrites: of two optimistic transactions that block each oth
   }
 }
 
+TEST_CASE("Crossed prewrites: an optimistic transaction gives way to an older pessimistic one that waits for it") {
+  Cluster cluster({.placement = true});
+  TellWith(cluster, [&](const TransactionScene& scene) {
+    scene.runtime.scheduler.SleepFor(seconds(10));
+    const Deadline deadline = scene.In(seconds(30));
+    AdminClient admin(scene.runtime, scene.rpc, scene.kv);
+    REQUIRE(admin.Split(TxnRow("m"), RegionId(900), deadline).ToString() == "OK");
+    const auto older = scene.transactions.Begin({.pessimistic = true}, deadline).value();
+    REQUIRE(older->Put("z", "locked", deadline).ok());
+    const auto younger = BeginCrossed(scene, "a", false);
+    Task other = scene.runtime.domain.Spawn("older", [&] { CHECK(older->Put("a", "locked", deadline).ok()); });
+    CHECK(younger->Commit(deadline).code() == StatusCode::kConflict);
+    other.Join();
+    CHECK(older->Commit(deadline).ok());
+  });
+}
+
 TEST_CASE("Crossed prewrites: two transactions that have each read what the other reserves do not wait for ever") {
   Cluster cluster({.placement = true});
   TellWith(cluster, [&](const TransactionScene& scene) {
