@@ -94,7 +94,9 @@ void ClientRunner::Reconnect(const std::set<StoreId>& avoided) {
     for (uint32_t i = 0; i < plan_.shape.clients; ++i) {
       const NodeId client = SimCluster::ClientNode(i);
       const bool leaves = avoided.contains(store) && redis_processes_.contains(client);
-      if (leaves || world.AwaitsDeadProcess(client, NodeIdOf(store))) world.ResetConnection(client, NodeIdOf(store));
+      if (!leaves && !world.AwaitsDeadProcess(client, NodeIdOf(store))) continue;
+      world.ResetConnection(client, NodeIdOf(store));
+      cluster_.invariants().OnFault({.kind = FaultKind::kResetConnections, .targets = {NodeIdOf(store)}});
     }
   }
   for (const std::unique_ptr<Workload>& workload : workloads_) {
