@@ -32,6 +32,7 @@ constexpr FrozenKind kFrozenKinds[] = {
 constexpr double kFrozenShare = 0.75;
 /// A kind that the run also has among its changing faults is so many times more likely.
 constexpr size_t kOwnKindWeight = 6;
+constexpr double kCloggedShare = 0.75;
 constexpr Duration kFrozenFor = hours(1);
 constexpr size_t kRelayingStoresMin = 3;
 
@@ -60,6 +61,8 @@ void AddFrozenFault(SimCluster& cluster, const FrozenKind& kind, StoreId store, 
     for (const NodeId node : cluster.world().nodes()) {
       if (node != NodeIdOf(store) && !(spares_clients && IsClientNode(node))) fault.others.push_back(node);
     }
+    // A partition also ends the connections by which the other direction would go on working, while a clog keeps them.
+    if (kind.kind == FaultKind::kPartitionOneWay && random.Chance(kCloggedShare)) fault.kind = FaultKind::kClogOneWay;
     if (kind.feature == kFrozenDeaf) std::swap(fault.targets, fault.others);
   }
   frozen.words += fmt::format("{}store {} {}", frozen.words.empty() ? "" : " and ", store.value(), kind.words);
