@@ -40,13 +40,14 @@ bool IsFromModule(const Workload& workload) {
 
 }  // namespace
 
-ClientRunner::ClientRunner(const RunPlan& plan, const SimulationOptions& options, SimCluster& cluster, Random random)
+ClientRunner::ClientRunner(const RunPlan& plan, const SimulationOptions& options, const ClientNames& names,
+                           SimCluster& cluster, Random random)
     : plan_(plan),
       options_(options),
       cluster_(cluster),
       random_(random),
       bound_(cluster.invariants().Get<OperationBound>()),
-      names_(plan, options.trace),
+      names_(names),
       observer_(cluster, plan.shape,
                 std::bind_front(&TroubleLog::LongestCalm, &cluster.invariants().Get<TroubleLog>())),
       workloads_(MakeWorkloads(plan, cluster)) {}

@@ -21,7 +21,8 @@ namespace orrery::faults {
 class ClientRunner {
  public:
   /// The references outlive the runner, which outlives the world's processes.
-  ClientRunner(const RunPlan& plan, const SimulationOptions& options, SimCluster& cluster, Random random);
+  ClientRunner(const RunPlan& plan, const SimulationOptions& options, const ClientNames& names, SimCluster& cluster,
+               Random random);
 
   const std::vector<std::unique_ptr<Workload>>& workloads() const { return workloads_; }
   /// A client in the process `node`, for steps other than operations.
@@ -52,7 +53,7 @@ class ClientRunner {
   SimCluster& cluster_;
   const Random random_;
   OperationBound& bound_;
-  const ClientNames names_;
+  const ClientNames& names_;
   const SimObserver observer_;
   const std::vector<std::unique_ptr<Workload>> workloads_;
   std::set<NodeId> redis_processes_;

@@ -76,7 +76,7 @@ class Simulation {
         random_(Random(plan_.choices.seed).Split("simulation")),
         world_(MakeWorldOptions()),
         cluster_(world_, plan_.shape),
-        clients_(plan_, options_, cluster_, random_),
+        clients_(plan_, options_, client_names_, cluster_, random_),
         executor_(cluster_, [this](const FaultEntry& fault) { Witness(fault); }),
         nemesis_(cluster_, executor_, plan_.faults, random_),
         replay_(cluster_, executor_, plan_.capsule == nullptr ? std::vector<FaultEntry>() : plan_.capsule->faults),
@@ -441,8 +441,9 @@ class Simulation {
   const RunPlan plan_;
   const SimulationOptions& options_;
   Random random_;
-  std::vector<ModuleWorkload*> modules_;  ///< Those of them that come from modules.
-  std::optional<Status> set_up_;          ///< What the latest SetUp of one has returned.
+  const ClientNames client_names_{plan_, options_.trace};  ///< The trace needs them before any client boots.
+  std::vector<ModuleWorkload*> modules_;                   ///< Those of them that come from modules.
+  std::optional<Status> set_up_;                           ///< What the latest SetUp of one has returned.
   sim::World world_;
   DiskCrashes crashes_{world_};
   SimCluster cluster_;
