@@ -132,7 +132,8 @@ def check_placed():
         done = run("shrink", big, "--out", out, "--jobs", jobs, "--target-faults", 2, "--target-operations", 10, code=0)
         assert "; the target is reached" in done.stdout, done.stdout
         check_small(out, report["signature"])
-    assert "[choices.buggify]" in outs[1].read_text() and "[choices.buggify]" not in big.read_text()
+    assert "buggify_active = 0\n" in outs[1].read_text() and "buggify_active = 0.25" in big.read_text()
+    assert "[choices.buggify]" not in outs[1].read_text(), "a lying fsync needs no site"
     assert outs[1].read_text() == outs[3].read_text(), "who finished first made a difference"
 
 
