@@ -29,7 +29,8 @@ std::string ErasableKeys::Judge(const Rows& rows, Timestamp at, Past past,
     }
     Write& write = found->second;
     // An attempt that the deletion has erased may have committed earlier than the one that was acknowledged.
-    const bool is_exact = past == Past::kKept || !MayBeErased(write.generation);
+    const bool is_exact =
+        !MayBeErased(write.generation) || (past == Past::kKept && write.commit < erasing_[write.generation]);
     if (at <= write.start || (is_exact && at < write.commit)) return fmt::format("has {} before its commit", key);
     // A deletion also removes the record that bars late copies of a failed write.
     if (write.has_failed && !MayBeErased(write.generation)) return fmt::format("has {}, whose write failed", key);

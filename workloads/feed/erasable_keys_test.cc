@@ -50,5 +50,12 @@ TEST_CASE_FIXTURE(SomeErasableKeys,
   CHECK(Accepts(40, {"done"}));
 }
 
+TEST_CASE_FIXTURE(SomeErasableKeys, "Erasable keys: a commit after a deletion may repeat an earlier one") {
+  CHECK(keys.BeginErasing(Timestamp(30)) == std::vector<Bytes>{"done"});
+  keys.Committed("open", Timestamp(35));
+  CHECK(Accepts(29, {"done", "open"}));
+  CHECK_FALSE(Accepts(19, {"done"}));
+}
+
 }  // namespace
 }  // namespace orrery
