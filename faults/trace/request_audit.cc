@@ -240,7 +240,10 @@ void RequestAudit::OnRecord(ByteView key, Timestamp at, const txn::CommitRecord&
   const bool is_prewritten = lock != nullptr && lock->start == record.start && lock->prewritten();
   const auto explains = [&](const Asked& asked) {
     if (!is_prewritten) return std::ranges::any_of(asked.locks, commits_at_once);
-    return asked.commits.contains(at) && lock->kind == kind && lock->value == record.value;
+    // A request that names a committed primary gives the other keys that commit's timestamp, whichever it has itself.
+    const bool follows_primary = !asked.commits.empty() && *asked.commits.rbegin() != Timestamp() &&
+                                 versions_.OutcomeOn(lock->primary, record.start) == at;
+    return (asked.commits.contains(at) || follows_primary) && lock->kind == kind && lock->value == record.value;
   };
   if (WasAsked(record.start, key, explains)) return;
   // A store commits the Redis commands that it runs itself without a request. The Redis workload judges those.
