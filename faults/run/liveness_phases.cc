@@ -79,7 +79,9 @@ sim::RunOutcome LivenessPhases::RunHealed() {
     ORRERY_PROBE(world_.probes(), "faults.phase.no_store_known");
     return sim::RunOutcome::kConditionMet;
   }
-  bound_.Judge(OperationBound::Scope::kAll, "all faults are healed");
+  // A store that was switched off for good is a fault that no healing ends.
+  const bool lacks_store = cluster_.shape().placement && cluster_.Holders().size() < cluster_.stores().size();
+  bound_.Judge(lacks_store ? OperationBound::Scope::kQuorum : OperationBound::Scope::kAll, "all faults are healed");
   const SimCluster::Positions committed = cluster_.Committed();
   const auto is_done = [&] {
     LookAtReplicas(CoreWithout(cluster_, {}), committed);  // The final checks require that all replicas catch up.
