@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "runtime/base/function_ref.h"
 #include "server/health/replica_census.h"
 
 namespace orrery {
