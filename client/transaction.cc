@@ -9,6 +9,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/cancelled.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/scheduler.h"
@@ -288,7 +289,14 @@ Result<Timestamp> Transaction::Commit(Deadline deadline) {
   }
   if (!keeper_.running()) StartKeeper(plan.primary);
   orrery::Commit commit(parts_, std::move(plan));
-  Result<Timestamp> outcome = commit.Run(deadline);
+  Result<Timestamp> outcome = [&] {
+    try {
+      return commit.Run(deadline);
+    } catch (const Cancelled&) {
+      Abandon();  // The transaction may be committed already, so the destructor must not roll its keys back.
+      throw;
+    }
+  }();
   failure_ = commit.failure();
   EndAndRelease();
   commit.Release();

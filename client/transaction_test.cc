@@ -179,6 +179,35 @@ TEST_CASE("Transaction: a lost answer is asked for again; without any answer nob
   }
 }
 
+TEST_CASE("Transaction: a commit that is cancelled while it waits for an answer takes effect on all keys or none") {
+  for (const StoreMethod method : {StoreMethod::kKvPrewrite, StoreMethod::kKvCommit}) {
+    for (const bool falls_back : {false, true}) {
+      FakeCluster cluster;
+      cluster.Split("m");
+      cluster.rows.falls_back = falls_back;
+      cluster.lost_answers[method] = 1'000'000;
+      Run(cluster, [method](const Client& client) {
+        Task writer = client.runtime.domain.Spawn("writer", [&client] {
+          const Deadline deadline = client.In(seconds(30));
+          const auto txn = client.Begin({.pessimistic = true});
+          for (const Bytes key : {"a", "z"}) {
+            REQUIRE(txn->LockKeys({key}, deadline).ok());
+            REQUIRE(txn->Put(key, "1", deadline).ok());
+          }
+          txn->Commit(deadline).status().IgnoreError();
+        });
+        while (client.cluster.requests[method] == 0) client.runtime.scheduler.SleepFor(milliseconds(1));
+        writer.Reset();
+        client.cluster.lost_answers[method] = 0;
+        CHECK(client.txns.Settle(client.In(seconds(30))));
+        CHECK(client.cluster.rows.locks() == 0);
+        CHECK(client.Get("z") == client.Get("a"));
+        if (method == StoreMethod::kKvCommit) CHECK(client.Get("z") == "1");
+      });
+    }
+  }
+}
+
 TEST_CASE("Transaction: regions that split meanwhile are asked anew") {
   FakeCluster cluster;
   Run(cluster, [](const Client& client) {

@@ -8,6 +8,7 @@
 #include "runtime/base/tunable_duration.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/cancelled.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/runtime.h"
 
@@ -153,9 +154,18 @@ void Commit::DecideHow() {
 }
 
 Result<Timestamp> Commit::Run(Deadline deadline) {
-  Result<Timestamp> outcome = Decide(deadline);
-  if (outcome.code() == StatusCode::kUnknownOutcome) ResolveBehind(parts_, *plan_, LockedKeys());
-  return outcome;
+  try {
+    Result<Timestamp> outcome = Decide(deadline);
+    if (outcome.code() == StatusCode::kUnknownOutcome) ResolveBehind(parts_, *plan_, LockedKeys());
+    return outcome;
+  } catch (const Cancelled&) {
+    // The outcome is unknown. This must not suspend, so it resolves only the keys that were locked pessimistically.
+    std::vector<Bytes> keys;
+    keys.reserve(plan_->locked.size());
+    for (const auto& [key, for_update] : plan_->locked) keys.push_back(key);
+    ResolveBehind(parts_, *plan_, std::move(keys));
+    throw;
+  }
 }
 
 Result<Timestamp> Commit::Decide(Deadline deadline) {
