@@ -9,6 +9,7 @@
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/cancelled.h"
+#include "runtime/fiber/change_scope.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/runtime.h"
 
@@ -26,10 +27,6 @@ constexpr TunableSize kChunkBytesMax("size.client.commit_bytes", RegionCaller::k
 /// Time to find an expired lock and to remove it.
 constexpr Duration kExpiryMargin = seconds(1);
 constexpr TunableDuration kBehindPatience("timeout.client.background_commit", seconds(20), milliseconds(1));
-
-Status UnknownBecauseOf(const Status& why) {
-  return why.code() == StatusCode::kUnknownOutcome ? why : Status(StatusCode::kUnknownOutcome, why.ToString());
-}
 
 Status CommitKeys(RegionCaller& regions, const CommitPlan& plan, Timestamp commit, std::vector<Bytes> keys,
                   Deadline deadline) {
@@ -377,7 +374,7 @@ Status Commit::GiveUp(const Status& why, Deadline deadline) {
   const bool undecided = (async_ || tried_one_phase_) && !fell_back_ && failure_ == TransactionFailure::kNone;
   if (undecided && asked_ && (blocked_.empty() || !Disown(blocked_, deadline))) {
     ORRERY_PROBE(parts_.runtime.probes, "client.txn.prewrite_unanswered");
-    return UnknownBecauseOf(why);
+    return UnknownOutcome(why);
   }
   if (asked_ || !plan_->locked.empty()) {
     const bool begun = parts_.behind.TrySpawn(
@@ -452,7 +449,7 @@ Result<Timestamp> Commit::CommitPrimary(Deadline deadline) {
     CommitBehind(parts_, plan_, committed, std::move(rest));
     return committed;
   }
-  if (maybe_done) return UnknownBecauseOf(status);
+  if (maybe_done) return UnknownOutcome(status);
   fell_back_ = true;  // No commit was sent, or it was refused for good.
   return GiveUp(status, deadline);
 }
