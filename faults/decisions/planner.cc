@@ -220,7 +220,8 @@ void CheckDue(const DrawnCluster& cluster, const Plan& plan) {
       const RegionReport& report = *cluster.view.regions().Find(what.region);
       const RegionMember* const learner = report.region.MemberOn(step.store.store);
       if (learner == nullptr) ++arriving[step.store.store];
-      if (learner == nullptr || report.IsPending(learner->peer)) ++moves;  // One that lags is still being received.
+      // A learner that lags is still receiving its region, so its move counts as running.
+      if (learner == nullptr || report.IsPending(learner->peer)) ++moves;
     }
   }
   for (const auto& [store, count] : arriving) ORRERY_ASSERT(count <= cluster.view.config().moves_per_store);

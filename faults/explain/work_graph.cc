@@ -139,7 +139,7 @@ class WorkParser {
   uint64_t event_ = 0;
   uint64_t running_ = 0;
   bool is_over_ = false;
-  std::string stream_;                               ///< Of the last delivery on a stream.
+  std::string stream_;                               ///< The stream that received data most recently.
   std::optional<size_t> unsent_;                     ///< The call that the last line of a log has announced.
   std::map<uint64_t, size_t> calls_;                 ///< By id.
   std::map<uint64_t, size_t> last_call_;             ///< By task.

@@ -55,7 +55,7 @@ struct WorkGraph {
   std::vector<Step> steps;
   std::vector<Operation> operations;                  ///< In the order in which they began.
   std::map<std::string, std::set<uint64_t>> streams;  ///< The tasks that read either end of each stream.
-  int64_t phase_began = 0;                            ///< Of the last phase.
+  int64_t phase_began = 0;                            ///< When the run's last phase began.
   int64_t end = 0;
 };
 

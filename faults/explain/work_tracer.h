@@ -53,7 +53,7 @@ class WorkTracer final : public WorkObserver, public sim::EventSink {
   FiberState* running_fiber_ = nullptr;
   uint64_t running_ = 0;
   uint64_t tasks_ = 0;
-  std::string last_error_;  ///< Of the running task, until it is passed to a task that this one wakes.
+  std::string last_error_;  ///< The running task's last error. The next task that it wakes inherits it.
 };
 
 }  // namespace orrery::faults

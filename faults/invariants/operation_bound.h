@@ -19,7 +19,7 @@ class OperationBound final : public Invariant {
   /// Whose operations are judged.
   enum class Scope : uint8_t {
     kNobody,
-    kQuorum,  ///< Those of the clients that do not need every store.
+    kQuorum,  ///< Only the operations of clients that do not need every store are judged.
     kAll,
   };
   /// A phase lasts until each client that it judges has been served this often.
