@@ -1,6 +1,7 @@
 #include "faults/explain/work_graph.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "faults/explain/timeline.h"
 #include "runtime/base/parse_digits.h"
