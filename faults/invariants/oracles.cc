@@ -80,7 +80,6 @@ class ClusterOracle::Eyes final : public StoreObserver {
     led_.erase(region);
     if (region != kFirstRegion) replicas_.erase(region);
   }
-  void OnSnapshotTaken(RegionId, uint64_t) override {}
   void OnLeader(RegionId region, PeerId peer, Term term) override { oracle_.OnLeader(store_, region, peer, term); }
   void OnStarted(RegionId region, const raft::RaftView& view) override {
     if (durability) durability->OnStarted(region, view);

@@ -144,7 +144,6 @@ class ClusterTracer::State::StoreTracer final : public StoreObserver, public Req
   void OnSnapshotDelivered(RegionId region, uint64_t chunk_bytes, uint64_t sent_bytes) override {
     inner_.OnSnapshotDelivered(region, chunk_bytes, sent_bytes);
   }
-  void OnSnapshotTaken(RegionId region, uint64_t chunks) override { inner_.OnSnapshotTaken(region, chunks); }
   void OnView(RegionId region, const raft::RaftView& view, const raft::ConfState& conf) override {
     inner_.OnView(region, view, conf);
   }

@@ -38,8 +38,6 @@ class StoreObserver {
   virtual void OnSnapshotSending(RegionId region, StoreId to) = 0;
   /// A snapshot that this store sent was delivered. Its chunks had `chunk_bytes`; `sent_bytes` also counts repetitions.
   virtual void OnSnapshotDelivered(RegionId /*region*/, uint64_t /*chunk_bytes*/, uint64_t /*sent_bytes*/) {}
-  /// This store has taken the first `chunks` of a snapshot that it is being sent.
-  virtual void OnSnapshotTaken(RegionId region, uint64_t chunks) = 0;
   /// `peer`, which lives on this store, became leader of `term`.
   virtual void OnLeader(RegionId region, PeerId peer, Term term) = 0;
   /// A peer starts from what the store has kept.

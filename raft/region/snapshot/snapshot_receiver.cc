@@ -147,7 +147,7 @@ bool SnapshotReceiver::StageOne(RegionId region, Incoming& incoming) {
       ORRERY_LOG(runtime_.log, LogLevel::kWarn, "snapshot", "region {}: {}", region.value(), added.ToString());
       return false;
     }
-    listener_.OnTaken(region, ++incoming.taken);
+    ++incoming.taken;
     if (incoming.import->complete()) {
       incoming.staged = true;
       listener_.OnStaged(region, incoming.from, incoming.install);

@@ -25,8 +25,6 @@ class SnapshotReceiver {
     /// Whether a snapshot of the region `state_of` for `to` may be taken now. If so, the rows whose place it takes:
     /// those of its range, and what the replica here holds besides. Must not suspend.
     virtual std::optional<KeyRange> MayReceive(const Region& state_of, PeerId to) = 0;
-    /// The first `chunks` of a snapshot are staged. On a fiber; must not suspend.
-    virtual void OnTaken(RegionId region, uint64_t chunks) = 0;
     /// All chunks of a snapshot are staged: step `install`. On a fiber; must not suspend.
     virtual void OnStaged(RegionId region, const StoreLife& from, const raft::Message& install) = 0;
   };

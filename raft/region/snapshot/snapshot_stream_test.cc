@@ -174,7 +174,6 @@ class ReceivingNode final : public Node, public Receiver, public SnapshotReceive
   std::optional<KeyRange> MayReceive(const Region&, PeerId) override {
     return runtime_.clock.Now() - started_ < story_.refuses_for ? std::nullopt : std::optional(KeyRange());
   }
-  void OnTaken(RegionId, uint64_t) override {}
   void OnStaged(RegionId, const StoreLife&, const raft::Message&) override { staged_ = true; }
 
  private:

@@ -155,7 +155,6 @@ class Store final : private RaftTransport::Listener,
 
   // SnapshotReceiver::Listener
   std::optional<KeyRange> MayReceive(const Region& state_of, PeerId to) override;
-  void OnTaken(RegionId region, uint64_t chunks) override;
   void OnStaged(RegionId region, const StoreLife& from, const raft::Message& install) override;
 
   // store.cc

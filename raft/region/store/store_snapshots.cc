@@ -46,10 +46,6 @@ std::optional<KeyRange> Store::MayReceive(const Region& state_of, PeerId to) {
   return keys;
 }
 
-void Store::OnTaken(RegionId region, uint64_t chunks) {
-  if (parts_.observer != nullptr) parts_.observer->OnSnapshotTaken(region, chunks);
-}
-
 void Store::OnStaged(RegionId region, const StoreLife& from, const raft::Message& install) {
   snapshots_.AddStaged({.region = region, .from = from, .install = install});
   Wake();
