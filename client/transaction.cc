@@ -19,7 +19,6 @@ namespace orrery {
 namespace {
 
 constexpr size_t kBehindMax = 1000;
-constexpr TunableDuration kBehindPatience("timeout.client.background_rollback", seconds(20), milliseconds(1));
 
 /// The buffer's writes of a key range, over what the snapshot has there. Only the first range.limit pairs in the order
 /// of the scan are valid afterwards.
@@ -69,15 +68,7 @@ Transaction::Transaction(TransactionParts& parts, const TransactionOptions& opti
 }
 
 Transaction::~Transaction() {
-  if (!open_) return;
-  std::vector<Bytes> keys = End();
-  if (keys.empty()) return;
-  const bool begun = parts_.behind.TrySpawn(
-      {"roll back", start().value()}, [&parts = parts_, start = start(), keys = std::move(keys)]() mutable {
-        const Deadline patience = Deadline::After(parts.runtime.clock.Now(), kBehindPatience.Get());
-        RollBack(parts.regions, start, std::move(keys), patience).IgnoreError();  // Locks that are left expire.
-      });
-  if (!begun) ORRERY_PROBE(parts_.runtime.probes, "client.txn.rollback_left_to_others");
+  if (open_) RollBackBehind(parts_, start(), End());
 }
 
 std::vector<Bytes> Transaction::End() {
@@ -294,6 +285,7 @@ Result<Timestamp> Transaction::Commit(Deadline deadline) {
       return commit.Run(deadline);
     } catch (const Cancelled&) {
       Abandon();  // The transaction may be committed already, so the destructor must not roll its keys back.
+      commit.ResolveAfterCancellation();
       throw;
     }
   }();

@@ -105,7 +105,8 @@ class Transaction {
   void CommitBy(Timestamp latest) { latest_ = latest; }
 
   /// Ends the transaction. Returns the timestamp of its effects (its start, if it has none). kUnknownOutcome: it may
-  /// have taken effect, may yet, or never. After every other error it has none.
+  /// have taken effect, may yet, or never. After every other error it has none. If the fiber is cancelled
+  /// during the call, the outcome is unknown as well; the transaction still takes effect on all of its keys or none.
   Result<Timestamp> Commit(Deadline deadline);
   /// Ends the transaction without effect. An error means that some locks are left, until they expire.
   Status Rollback(Deadline deadline);

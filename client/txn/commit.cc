@@ -8,7 +8,6 @@
 #include "runtime/base/tunable_duration.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
-#include "runtime/fiber/cancelled.h"
 #include "runtime/fiber/change_scope.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/runtime.h"
@@ -27,6 +26,7 @@ constexpr TunableSize kChunkBytesMax("size.client.commit_bytes", RegionCaller::k
 /// Time to find an expired lock and to remove it.
 constexpr Duration kExpiryMargin = seconds(1);
 constexpr TunableDuration kBehindPatience("timeout.client.background_commit", seconds(20), milliseconds(1));
+constexpr TunableDuration kRollbackTimeout("timeout.client.background_rollback", seconds(20), milliseconds(1));
 
 Status CommitKeys(RegionCaller& regions, const CommitPlan& plan, Timestamp commit, std::vector<Bytes> keys,
                   Deadline deadline) {
@@ -96,6 +96,16 @@ Status RollBack(RegionCaller& regions, Timestamp start, std::vector<Bytes> keys,
   return status;
 }
 
+void RollBackBehind(TransactionParts& parts, Timestamp start, std::vector<Bytes> keys) {
+  if (keys.empty()) return;
+  const bool begun =
+      parts.behind.TrySpawn({"roll back", start.value()}, [&parts, start, keys = std::move(keys)]() mutable {
+        const Deadline deadline = Deadline::After(parts.runtime.clock.Now(), kRollbackTimeout.Get());
+        RollBack(parts.regions, start, std::move(keys), deadline).IgnoreError();
+      });
+  if (!begun) ORRERY_PROBE(parts.runtime.probes, "client.txn.rollback_left_to_others");
+}
+
 Result<kvrpcpb::CheckSecondaryLocksResponse> SettleKey(RegionCaller& regions, Timestamp start, const Bytes& key,
                                                        Deadline deadline) {
   kvrpcpb::CheckSecondaryLocksRequest request;
@@ -151,18 +161,16 @@ void Commit::DecideHow() {
 }
 
 Result<Timestamp> Commit::Run(Deadline deadline) {
-  try {
-    Result<Timestamp> outcome = Decide(deadline);
-    if (outcome.code() == StatusCode::kUnknownOutcome) ResolveBehind(parts_, *plan_, LockedKeys());
-    return outcome;
-  } catch (const Cancelled&) {
-    // The outcome is unknown. This must not suspend, so it resolves only the keys that were locked pessimistically.
-    std::vector<Bytes> keys;
-    keys.reserve(plan_->locked.size());
-    for (const auto& [key, for_update] : plan_->locked) keys.push_back(key);
-    ResolveBehind(parts_, *plan_, std::move(keys));
-    throw;
-  }
+  Result<Timestamp> outcome = Decide(deadline);
+  if (outcome.code() == StatusCode::kUnknownOutcome) ResolveBehind(parts_, *plan_, LockedKeys());
+  return outcome;
+}
+
+void Commit::ResolveAfterCancellation() {
+  std::vector<Bytes> keys;
+  keys.reserve(plan_->locked.size());
+  for (const auto& [key, for_update] : plan_->locked) keys.push_back(key);
+  ResolveBehind(parts_, *plan_, std::move(keys));
 }
 
 Result<Timestamp> Commit::Decide(Deadline deadline) {
@@ -376,14 +384,7 @@ Status Commit::GiveUp(const Status& why, Deadline deadline) {
     ORRERY_PROBE(parts_.runtime.probes, "client.txn.prewrite_unanswered");
     return UnknownOutcome(why);
   }
-  if (asked_ || !plan_->locked.empty()) {
-    const bool begun = parts_.behind.TrySpawn(
-        {"roll back", plan_->start.value()}, [&parts = parts_, start = plan_->start, keys = LockedKeys()]() mutable {
-          const Deadline patience = Deadline::After(parts.runtime.clock.Now(), kBehindPatience.Get());
-          RollBack(parts.regions, start, std::move(keys), patience).IgnoreError();  // Locks that are left expire.
-        });
-    if (!begun) ORRERY_PROBE(parts_.runtime.probes, "client.txn.rollback_left_to_others");
-  }
+  if (asked_ || !plan_->locked.empty()) RollBackBehind(parts_, plan_->start, LockedKeys());
   if (!gave_way_.ok() && failure_ == TransactionFailure::kNone) {
     failure_ = TransactionFailure::kConflict;
     return gave_way_;

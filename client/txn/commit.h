@@ -52,6 +52,9 @@ class Commit {
   /// never will have. kUnknownOutcome: nobody has told by the deadline; its locks are
   /// then resolved in the background.
   Result<Timestamp> Run(Deadline deadline);
+  /// Starts to resolve the pessimistic locks in the background, through the primary. Call it when Run was cancelled,
+  /// which leaves the outcome unknown. Does not suspend.
+  void ResolveAfterCancellation();
   TransactionFailure failure() const { return failure_; }
   /// Frees the plan's keys and values, in slices. Requires: Run has returned. May suspend.
   void Release();
@@ -99,5 +102,7 @@ Result<kvrpcpb::CheckSecondaryLocksResponse> SettleKey(RegionCaller& regions, Ti
                                                        Deadline deadline);
 /// Rolls back keys of a transaction, whatever has become of their locks. Suspends.
 Status RollBack(RegionCaller& regions, Timestamp start, std::vector<Bytes> keys, Deadline deadline);
+/// Starts RollBack in the background. Locks that it fails to remove expire. Does not suspend.
+void RollBackBehind(TransactionParts& parts, Timestamp start, std::vector<Bytes> keys);
 
 }  // namespace orrery
