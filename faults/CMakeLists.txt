@@ -30,7 +30,8 @@ orrery_library(orrery_faults
   SOURCES
     cluster/client_host.cc cluster/operation_feed.cc cluster/region_budget.cc cluster/answer_tap.cc cluster/sim_cluster.cc
     cluster/cluster_operator.cc cluster/cluster_operator_compare.cc cluster/cluster_operator_founding.cc
-    cluster/cluster_shape.cc cluster/damage_ledger.cc cluster/machines.cc cluster/sim_cluster_placement.cc cluster/sim_dialer.cc
+    cluster/cluster_shape.cc cluster/damage_ledger.cc cluster/low_space.cc
+    cluster/machines.cc cluster/sim_cluster_placement.cc cluster/sim_dialer.cc
     cluster/sim_cluster_progress.cc cluster/steady_writer.cc
     inject/disk_crashes.cc inject/job_stalls.cc inject/procedure_watch.cc
     inject/anchor_watch.cc inject/fault_executor.cc inject/fault_executor_network.cc inject/fault_executor_node.cc

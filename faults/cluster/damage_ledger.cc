@@ -102,21 +102,6 @@ void DamageLedger::ReplaceIfDamaged(StoreId store) {
   if (untrusted) LoseDisk(store);
 }
 
-Status DamageLedger::TightenDisks(uint32_t percent) {
-  ORRERY_ASSERT(percent > 0 && percent < 100);
-  if (cluster_.shape().options.reserve_bytes == 0) return {StatusCode::kConflict, "the stores keep no reserve"};
-  tight_percent_ = percent;
-  return Status::Ok();
-}
-
-void DamageLedger::OnSpaceLow(Duration lasts) {
-  space_low_until_ = std::max(space_low_until_, world_.Now() + lasts + seconds(10));
-}
-
-bool DamageLedger::IsSpaceLow() const {
-  return world_.Now() < space_low_until_;
-}
-
 void DamageLedger::OnDirectoryReplaced(StoreId store) {
   rotten_.erase(store);
   rebuilding_.erase(store);
@@ -128,7 +113,6 @@ void DamageLedger::OnDirectoryReplaced(StoreId store) {
 }
 
 void DamageLedger::OnDirectoryOpen(StoreId store) {
-  const sim::SimDisk& disk = world_.DiskOf(NodeIdOf(store));
   const std::optional<StoreIdent> ident = cluster_.machines().IdentOn(StoreOf(world_.MachineOf(NodeIdOf(store))));
   ORRERY_ASSERT(ident.has_value());
   const Incarnation now = ident->incarnation;  // NOLINT(bugprone-unchecked-optional-access)
@@ -140,13 +124,7 @@ void DamageLedger::OnDirectoryOpen(StoreId store) {
   }
   ORRERY_PROBE(world_.probes(), "faults.store.rebuilds_itself");
   if (unable_to_start_.erase(store) == 0) OnLeavesForRepair(store, "gives up its data");
-  if (tight_percent_ > 0) {
-    ORRERY_PROBE(world_.probes(), "faults.store.rebuilds_on_tight_disk");
-    const TightDisk& tight = tight_disks_[store] = {
-        .quarantined_file = fmt::format("damaged-{:016x}/{}", before.value(), kStoreIdentFile),
-        .size_bytes = disk.used_bytes() * 100 / tight_percent_ + cluster_.shape().options.reserve_bytes};
-    world_.DiskOf(NodeIdOf(store)).SetSize(tight.size_bytes);
-  }
+  cluster_.low_space().OnDataGivenUp(store, before);
   if (rebuilding_.erase(store) > 0) rotten_.erase(store);
   refusing_.erase(store);
   oracle_.OnDiskLost(store);
@@ -196,14 +174,6 @@ void DamageLedger::AfterEvent() {
     const sim::ProbeSighting failed = world_.SightingOf("server.damage.cannot_start");
     if (std::exchange(failed_starts_, failed.count) != failed.count) unable_to_start_.insert(StoreOf(failed.where));
   }
-  std::erase_if(tight_disks_, [this](const auto& entry) {
-    const auto& [store, tight] = entry;
-    sim::SimDisk& disk = world_.DiskOf(NodeIdOf(store));
-    const bool is_gone = !disk.Peek(tight.quarantined_file);
-    disk.SetSize(is_gone ? std::nullopt : std::optional(tight.size_bytes));  // Other faults lift limits when they end.
-    OnSpaceLow(Duration::zero());
-    return is_gone;
-  });
 }
 
 }  // namespace orrery::faults

@@ -2,11 +2,9 @@
 
 #include <map>
 #include <set>
-#include <string>
 #include <string_view>
 
 #include "faults/cluster/region_budget.h"
-#include "runtime/base/time.h"
 
 namespace orrery::faults {
 
@@ -50,13 +48,6 @@ class DamageLedger {
   /// A member whose state cannot be trusted loses its disk and comes back as a new one, if it did not already.
   void ReplaceIfDamaged(StoreId store);
 
-  /// From now on, the data that a store gives up fills `percent` of its disk, not counting the reserve, until the store
-  /// deletes it. That outlasts the healing. kConflict if the stores keep no reserve.
-  Status TightenDisks(uint32_t percent);
-  /// A disk reports little free space for so long. Stores may act on that for some seconds more.
-  void OnSpaceLow(Duration lasts);
-  bool IsSpaceLow() const;
-
   /// The store has another directory from now on, which is sound.
   void OnDirectoryReplaced(StoreId store);
   /// Notices that the store has given up its data. Called from within a turn.
@@ -69,11 +60,6 @@ class DamageLedger {
   void AfterEvent();
 
  private:
-  struct TightDisk {
-    std::string quarantined_file;
-    uint64_t size_bytes = 0;
-  };
-
   /// With a placement driver, damage ends when no region counts on what the store has lost.
   void LookAtRepairs();
 
@@ -89,9 +75,6 @@ class DamageLedger {
   std::set<StoreId> unable_to_start_;  ///< They have given up data that could not be opened, so they had no choice.
   uint64_t failed_starts_ = 0;
   std::map<StoreId, Incarnation> incarnations_;  ///< As they were last opened.
-  uint32_t tight_percent_ = 0;                   ///< 0: disks have no limit.
-  std::map<StoreId, TightDisk> tight_disks_;
-  Duration space_low_until_{0};
   uint64_t replaced_ = 0;
   /// How often each was scheduled to be looked at or to retire, for names: one store's shift no other's.
   std::map<StoreId, uint64_t> damage_looks_;

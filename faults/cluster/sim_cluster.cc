@@ -227,6 +227,7 @@ MaintenanceInvariant::Electorates SimCluster::Electorates() const {
 void SimCluster::AfterEvent() {
   invariants_.AfterEvent();
   damage_.AfterEvent();
+  low_space_.AfterEvent();
 }
 
 std::optional<Failure> SimCluster::RunChecked(Duration span, const std::function<bool()>& until) {

@@ -10,6 +10,7 @@
 
 #include "faults/cluster/cluster_operator.h"
 #include "faults/cluster/damage_ledger.h"
+#include "faults/cluster/low_space.h"
 #include "faults/cluster/machines.h"
 #include "faults/invariants/invariant_list.h"
 #include "faults/invariants/maintenance_invariant.h"
@@ -38,6 +39,7 @@ class SimCluster {
   const ClusterSite& site() const { return site_; }
   Machines& machines() { return machines_; }
   DamageLedger& damage() { return damage_; }
+  LowSpace& low_space() { return low_space_; }
   const ClusterOracle& oracle() const { return oracle_; }
   ClusterOracle& oracle() { return oracle_; }
   Invariants& invariants() { return invariants_; }
@@ -167,9 +169,6 @@ class SimCluster {
   void MarkMustRefuse(StoreId store) { damage_.MarkMustRefuse(store); }
   void LoseDisk(StoreId store) { damage_.LoseDisk(store); }
   void AskToReplaceDamaged(StoreId store) { damage_.ReplaceIfDamaged(store); }
-  Status TightenDisks(uint32_t percent) { return damage_.TightenDisks(percent); }
-  void OnSpaceLow(Duration lasts) { damage_.OnSpaceLow(lasts); }
-  bool IsSpaceLow() const { return damage_.IsSpaceLow(); }
 
   // Shorthands for functions of ClusterOperator.
   void Initialise() { operator_.Initialise(); }
@@ -208,6 +207,7 @@ class SimCluster {
   MaintenanceInvariant maintenance_;
   Machines machines_;
   DamageLedger damage_{*this};
+  LowSpace low_space_{world_, shape_.options.reserve_bytes};
   ClusterOperator operator_{*this};
   std::vector<ClientHost*> clients_;
   ClientHost* stranger_ = nullptr;

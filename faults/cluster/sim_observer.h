@@ -22,7 +22,7 @@ class SimObserver final : public ClusterObserver {
   }
   bool WasMemoryShort() const override;
   uint64_t Injections(std::string_view site) const override;
-  bool IsSpaceLow() const override { return cluster_.IsSpaceLow(); }
+  bool IsSpaceLow() const override { return cluster_.low_space().IsSpaceLow(); }
   uint64_t Elections() const override { return cluster_.oracle().elections(); }
   uint64_t DiskLosses(StoreId store) const override;
   uint64_t Duplicates() const override;

@@ -37,7 +37,8 @@ Status FaultExecutor::Execute(const FaultEntry& fault) {
 Status FaultExecutor::Perform(const FaultEntry& fault) {
   if (fault.kind <= FaultKind::kStranger) return ExecuteNetwork(fault);
   if (fault.kind <= FaultKind::kGracefulRestart) return ExecuteProcess(fault);
-  if (fault.kind == FaultKind::kTightDisks) return cluster_.TightenDisks(static_cast<uint32_t>(fault.amount));
+  if (fault.kind == FaultKind::kTightDisks)
+    return cluster_.low_space().TightenDisks(static_cast<uint32_t>(fault.amount));
   if (fault.kind <= FaultKind::kDirectorySyncError) return ExecuteDisk(fault);
   if (fault.kind == FaultKind::kLostStore) return LoseStore(StoreOf(fault.targets.at(0)));
   if (fault.kind >= FaultKind::kSplitRegion) return regions_.Begin(fault);

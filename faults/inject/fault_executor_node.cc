@@ -195,7 +195,7 @@ Status FaultExecutor::FillDisk(const FaultEntry& fault) {
 }
 
 Status FaultExecutor::LimitSpace(const FaultEntry& fault) {
-  cluster_.OnSpaceLow(fault.lasts);
+  cluster_.low_space().OnSpaceLow(fault.lasts);
   for (const NodeId node : fault.targets) {
     sim::SimDisk& disk = world_.DiskOf(node);
     if (disk.FreeBytes()) continue;  // An earlier limit stays.

@@ -106,7 +106,7 @@ void OperationBound::Accuse(const Client& client) {
 
 void OperationBound::CheckSpaceRefusals() {
   const sim::ProbeSighting refusals = world_.SightingOf("server.space.write_refused");
-  const bool was_low = std::exchange(was_space_low_, cluster_.IsSpaceLow());
+  const bool was_low = std::exchange(was_space_low_, cluster_.low_space().IsSpaceLow());
   if (std::exchange(space_refusals_, refusals.count) == refusals.count || was_low || was_space_low_) return;
   cluster_.Break("unavailable",
                  world_.NameOf(refusals.where) + " refused a write for lack of space, but no disk was short of it",
