@@ -13,8 +13,11 @@
 #include "faults/run/operation_text.h"
 #include "faults/run/recording.h"
 #include "faults/scenario/run_features.h"
+#include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/task.h"
 #include "runtime/runtime.h"
 #include "sim/trace.h"
 #include "workloads/redis/redis_workload.h"
@@ -26,6 +29,9 @@ namespace {
 /// would end is reported.
 constexpr Duration kPatientOperationTimeout = seconds(90);
 
+/// The share of operations that may be cancelled, in a run that cancels any.
+constexpr double kCancelledShare = 0.2;
+
 /// A client that has been served often enough slows down, so that waiting for others costs little CPU time.
 Duration RestAfter(uint32_t served) {
   constexpr uint32_t kDoublingsMax = 2;  // The next phase has to wait out the last rest.
@@ -36,6 +42,24 @@ Duration RestAfter(uint32_t served) {
 /// A user's step may take long, fail or give up for reasons of its own, so it is not judged.
 bool IsFromModule(const Workload& workload) {
   return dynamic_cast<const ModuleWorkload*>(&workload) != nullptr;
+}
+
+/// Runs the operation in a fiber of its own, and cancels or kills that fiber after a drawn time. The times range from
+/// a fraction of one round trip to a wait for a lock.
+void RunAndCancel(Workload& workload, WorkloadClient& client, const Operation& operation, Random random) {
+  constexpr uint64_t kShortestMicros = 250;
+  constexpr uint64_t kDoublings = 10;
+  const uint64_t least = kShortestMicros << random.Below(kDoublings);
+  const Deadline moment = Deadline::After(client.runtime.clock.Now(), microseconds(least + random.Below(least)));
+  Task task = client.runtime.domain.Spawn("operation", [&] { workload.Run(client, operation); });
+  if (task.JoinUntil(moment)) return;
+  ORRERY_PROBE(client.runtime.probes, "workload.operation_cancelled");
+  if (random.Chance(0.5)) {
+    task.Cancel();
+    task.Join();
+  }
+  task.Reset();
+  client.cannot_retry = true;
 }
 
 }  // namespace
@@ -148,7 +172,13 @@ void ClientRunner::RunOperation(ClientHost& node, size_t workload_index, Workloa
     options_.trace->Line(world.Now().count(), 0, watched.name, "begin", Describe(operation));
   ++under_way_;
   bound_.OnBegin(watched, operation);
-  workload.Run(client, operation);
+  Random cancellation = client.random.Split("cancellation").Split(operation.ordinal);
+  if (!have_faults_ended_ && !IsFromModule(workload) && HasFeature(world.choices(), kCancelsOperations) &&
+      cancellation.Chance(kCancelledShare)) {
+    RunAndCancel(workload, client, operation, cancellation);
+  } else {
+    workload.Run(client, operation);
+  }
   bound_.OnEnd(watched, HasFailed(before, client.stats) || options_.deny_successes);
   --under_way_;
   if (options_.stop_at.starts_with(std::string(workload.name()) + ":")) check_due_ = &workload;

@@ -13,6 +13,8 @@ inline constexpr std::string_view kCrashesAtRareOperations = "faults.crashes.at_
 inline constexpr std::string_view kReadsBack = "faults.read_back";
 /// Operations have a long timeout from the start, so that those under way when the faults end are judged too.
 inline constexpr std::string_view kPatientClients = "faults.patient_clients";
+/// While the faults change, clients cancel some operations half-way, and go on with the next.
+inline constexpr std::string_view kCancelsOperations = "faults.cancelled_operations";
 inline constexpr std::string_view kRetiresWorkloads = "faults.cold_workloads";
 inline constexpr std::string_view kStallsJobs = "faults.stalled_jobs";
 inline constexpr std::string_view kScansAtEnd = "faults.final_scan";

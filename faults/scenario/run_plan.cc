@@ -206,6 +206,7 @@ void DrawFeatures(const Random& random, bool is_generated, RunPlan& plan) {
   constexpr double kRareOperationsShare = 1.0 / 3;
   constexpr double kReadBackShare = 1.0 / 3;
   constexpr double kPatientClientsShare = 0.5;
+  constexpr double kCancelledOperationsShare = 0.25;
   constexpr double kColdWorkloadsShare = 0.15;
   constexpr double kStalledJobsShare = 0.2;
   constexpr double kFinalScanShare = 0.05;
@@ -222,6 +223,7 @@ void DrawFeatures(const Random& random, bool is_generated, RunPlan& plan) {
   draw(kReadsBack, kReadBackShare);
   if (plan.loses_majority) return;  // Such a cluster is never healed.
   draw(kPatientClients, kPatientClientsShare);
+  draw(kCancelsOperations, kCancelledOperationsShare);
   DrawFrozenKind(random, plan.faults, may_crash, plan.choices);
   draw(kRetiresWorkloads, kColdWorkloadsShare);
   draw(kStallsJobs, kStalledJobsShare);
