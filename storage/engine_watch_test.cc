@@ -62,6 +62,24 @@ TEST_CASE("Engine: a write that finds the disk full fails as such, not as one to
   CHECK_MESSAGE(written.code() == StatusCode::kNoSpace, written.ToString());
 }
 
+TEST_CASE("Engine: a store closes after it failed to begin a log for several full write buffers") {
+  for (const bool has_journal : {false, true}) {
+    CAPTURE(has_journal);
+    SimHarness harness{Random(7), OneSmallBuffer()};
+    Status written;
+    const auto story = [&](Runtime&, Engine& engine) {
+      if (has_journal) REQUIRE(engine.StartJournal().ok());
+      WriteBatch batch = Rows(0, 1000);
+      for (int i = 0; i < 1000; ++i) batch.Put(CF::kLock, "lock" + std::to_string(i), Bytes(100, 'v'));
+      REQUIRE(engine.Apply(batch).ok());
+      harness.disk().SetFault(sim::DiskFault::kSyncError, sim::PathClass::kWal, {.probability = 1});
+      written = engine.Apply(Rows(1000, 1));
+    };
+    harness.RunAndCrash(story, false).IgnoreError();
+    CHECK_MESSAGE(written.code() == StatusCode::kIoError, written.ToString());
+  }
+}
+
 TEST_CASE("Engine: whichever job finds the disk full, the store ends saying so") {
   // A compaction that fails so does not stop writes: RocksDB itself then names no cause to anybody.
   int ended = 0;
