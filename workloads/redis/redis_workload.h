@@ -105,7 +105,7 @@ class RedisWorkload final : public RecordingWorkload {
   // In several_keys.cc.
   Status ChangeShelf(const WorkloadClient& client, const Operation& operation, Deadline deadline);
   Status LookAtShelf(const WorkloadClient& client, const Operation& operation, Deadline deadline);
-  Status SplitShelf(const WorkloadClient& client, const Operation& operation, Deadline deadline);
+  Status SplitShelf(WorkloadClient& client, const Operation& operation, Deadline deadline);
   Status SendPipelines(const WorkloadClient& client, const Operation& operation, Deadline deadline);
   Status RaceForField(const WorkloadClient& client, const Operation& operation, Deadline deadline);
   Status RaceForPair(const WorkloadClient& client, const Operation& operation, Deadline deadline);

@@ -132,7 +132,7 @@ Status RedisWorkload::FinishShelf(RedisVisit& visit, uint64_t number, Deadline d
 }
 
 /// Shelves are too small to be split for their size.
-Status RedisWorkload::SplitShelf(const WorkloadClient& client, const Operation& operation, Deadline deadline) {
+Status RedisWorkload::SplitShelf(WorkloadClient& client, const Operation& operation, Deadline deadline) {
   Random draws(operation.detail);
   const RedisCommands reads = ShelfReads(Key(kShelf, operation.key));
   Bytes border = kFirstDatabase + reads[draws.Below(reads.size())][1];
@@ -140,8 +140,11 @@ Status RedisWorkload::SplitShelf(const WorkloadClient& client, const Operation& 
   const Bytes row = TxnRow(border);
   ORRERY_ASSIGN_OR_RETURN(const auto regions, client.kv.Regions(row, row + '\0', deadline));
   if (regions.empty()) return Status(StatusCode::kTimeout, "could not find the region of the test keys");
-  // The region may be busy, or have that border already.
-  return AsFailure(client.pd->ChangeRegion({.region = regions.front().region.id, .keys = {row}}, deadline));
+  const Status asked = client.pd->ChangeRegion({.region = regions.front().region.id, .keys = {row}}, deadline);
+  // A change that waits for a faulty store keeps the region busy until the placement driver finds that store silent.
+  const bool has_fault = client.observer != nullptr && client.observer->LongestCalm(seconds(1)) < seconds(1);
+  if (asked.code() == StatusCode::kAlreadyExists && has_fault) return client.Explain(RefusalCause::kConflict, asked);
+  return AsFailure(asked);  // The region may be busy for a moment, or have that border already.
 }
 
 Status RedisWorkload::SendPipelines(const WorkloadClient& client, const Operation& operation, Deadline deadline) {
