@@ -30,9 +30,11 @@ Duration PausesOfVoters(SimCluster& cluster) {
 }
 
 /// A store sends nothing while its write queue is full, and two voters need each other. If a few batches fill the
-/// queue, a slow disk is therefore no fault that they tolerate.
+/// queue, a slow disk is therefore no fault that they tolerate. A founding by `ctl init --endpoints` needs every
+/// founder.
 bool SlowFounderStopsService(const ClusterShape& shape) {
   constexpr uint32_t kFewBatches = 4;
+  if (shape.founding.by_joining && shape.founding.slow_founder_factor > kNeededFounderFactorMax) return true;
   return HasTwoVoters(shape) && shape.options.committer.queue_batches_max <= kFewBatches;
 }
 

@@ -16,6 +16,10 @@
 
 namespace orrery::faults {
 
+/// The slowest disk with which a founder that every step needs still lets the cluster be initialised in time. Its
+/// start, the founding of the placement driver and the finalization are about a hundred fsyncs in a row.
+inline constexpr uint32_t kNeededFounderFactorMax = 1500;
+
 /// How a simulated cluster comes into being.
 struct FoundingShape {
   /// While the cluster is founded, the disk of one founder is so many times slower; an invalid id: nobody's.

@@ -56,9 +56,7 @@ void DrawFounding(Random random, ClusterShape& shape) {
   if (!random.Chance(0.3)) return;
   shape.founding.slow_founder = StoreId(1 + random.Below(shape.stores));
   shape.founding.slow_founder_factor = kFactors[random.Below(std::size(kFactors))];
-  // With fewer than three founders, every step waits for the slow disk. The start, the founding of the placement driver
-  // and the finalization are about a hundred fsyncs in a row, which must fit into the time for the initialisation.
-  constexpr uint32_t kNeededFounderFactorMax = 1500;
+  // With fewer than three founders, every step waits for the slow disk.
   if (shape.placement && shape.stores < kUsualStores) {
     shape.founding.slow_founder_factor = std::min(shape.founding.slow_founder_factor, kNeededFounderFactorMax);
   }
