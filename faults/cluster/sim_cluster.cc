@@ -139,7 +139,11 @@ void SimCluster::OnPlaceFound(StoreId machine, const joining::Place& place) {
                  "");
   }
   if (std::ranges::count(stores_, place.store) > 0) return;
-  std::erase_if(stores_, [&](StoreId store) { return world_.MachineOf(NodeIdOf(store)) == NodeIdOf(machine); });
+  std::erase_if(stores_, [&](StoreId store) {
+    const bool was_here = world_.MachineOf(NodeIdOf(store)) == NodeIdOf(machine);
+    if (was_here) oracle_.OnDiskLost(store);  // Its directory has been taken away, or is in quarantine.
+    return was_here;
+  });
   stores_.insert(std::ranges::upper_bound(stores_, place.store), place.store);
   invariants_.OnStoreAdded(place.store);
 }
