@@ -20,6 +20,7 @@
 #include "runtime/fiber/task.h"
 #include "runtime/runtime.h"
 #include "sim/trace.h"
+#include "workloads/access/access_workload.h"
 #include "workloads/redis/redis_workload.h"
 
 namespace orrery::faults {
@@ -42,6 +43,12 @@ Duration RestAfter(uint32_t served) {
 /// A user's step may take long, fail or give up for reasons of its own, so it is not judged.
 bool IsFromModule(const Workload& workload) {
   return dynamic_cast<const ModuleWorkload*>(&workload) != nullptr;
+}
+
+/// Redis' clients are not Orrery's code, and their models need to see the end of every command. Faults that reset
+/// connections give the stores what a cancellation would.
+bool MayBeCancelled(const Workload& workload) {
+  return !IsFromModule(workload) && workload.name() != RedisWorkload::kName && workload.name() != AccessWorkload::kName;
 }
 
 /// Runs the operation in a fiber of its own, and cancels or kills that fiber after a drawn time. The times range from
@@ -173,7 +180,7 @@ void ClientRunner::RunOperation(ClientHost& node, size_t workload_index, Workloa
   ++under_way_;
   bound_.OnBegin(watched, operation);
   Random cancellation = client.random.Split("cancellation").Split(operation.ordinal);
-  if (!have_faults_ended_ && !IsFromModule(workload) && HasFeature(world.choices(), kCancelsOperations) &&
+  if (!have_faults_ended_ && MayBeCancelled(workload) && HasFeature(world.choices(), kCancelsOperations) &&
       cancellation.Chance(kCancelledShare)) {
     RunAndCancel(workload, client, operation, cancellation);
   } else {
