@@ -10,7 +10,7 @@
 namespace orrery {
 namespace {
 
-constexpr TunableDuration kGlanceInterval("timeout.client.history_check", seconds(1), milliseconds(5));
+constexpr TunableDuration kHistoryCheckInterval("timeout.client.history_check", seconds(1), milliseconds(5));
 
 }  // namespace
 
@@ -49,9 +49,9 @@ Status HistoryWitness::Confirm(Deadline deadline) {
 
 Status HistoryWitness::Glance(Clock& clock, Deadline deadline) {
   const Instant now = clock.Now();
-  if (now < next_glance_) return Status::Ok();
+  if (now < next_check_) return Status::Ok();
   ORRERY_RETURN_IF_ERROR(Confirm(deadline));
-  next_glance_ = now + kGlanceInterval.Get();
+  next_check_ = now + kHistoryCheckInterval.Get();
   return Status::Ok();
 }
 

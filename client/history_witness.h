@@ -34,7 +34,7 @@ class HistoryWitness {
  private:
   PdClient* pd_;
   Moment seen_;
-  Instant next_glance_ = Instant::Min();
+  Instant next_check_ = Instant::Min();
 };
 
 }  // namespace orrery

@@ -20,9 +20,9 @@ namespace orrery {
 namespace {
 
 /// A member of the placement driver that fails with the given codes, in turn.
-class FailingDriver final : public Node {
+class FailingPd final : public Node {
  public:
-  FailingDriver(Runtime& runtime, RpcMethod method, const std::vector<StatusCode>& codes)
+  FailingPd(Runtime& runtime, RpcMethod method, const std::vector<StatusCode>& codes)
       : transport_(RpcEnvironment::Of(runtime)), server_(transport_) {
     server_.Register(method, "scripted", [this, &codes](const RpcContext&, ByteView) {
       return RpcReply(Status(codes.at(answered_++), "scripted"));
@@ -36,9 +36,9 @@ class FailingDriver final : public Node {
   RpcServer server_;
 };
 
-class DriverCaller final : public Node {
+class PdTestCaller final : public Node {
  public:
-  DriverCaller(Runtime& runtime, RpcMethod method, std::optional<StatusCode>& outcome)
+  PdTestCaller(Runtime& runtime, RpcMethod method, std::optional<StatusCode>& outcome)
       : transport_(RpcEnvironment::Of(runtime)), rpc_(transport_), pd_(runtime, rpc_, {StoreId(1)}) {
     caller_ = runtime.domain.Spawn("caller", [this, &runtime, method, &outcome] {
       outcome = pd_.Ask(method, "", Deadline::After(runtime.clock.Now(), seconds(5))).code();
@@ -53,12 +53,12 @@ class DriverCaller final : public Node {
   Task caller_;
 };
 
-StatusCode OutcomeOfDriverAnswers(const std::vector<StatusCode>& codes, RpcMethod method = ClusterMethod::kSettings) {
+StatusCode OutcomeOfPdAnswers(const std::vector<StatusCode>& codes, RpcMethod method = ClusterMethod::kSettings) {
   std::optional<StatusCode> outcome;
   sim::World world({.choices = {.seed = 1}});
-  world.AddNode(NodeId(1), [&](Runtime& runtime) { return std::make_unique<FailingDriver>(runtime, method, codes); },
+  world.AddNode(NodeId(1), [&](Runtime& runtime) { return std::make_unique<FailingPd>(runtime, method, codes); },
                 {.has_engine = false});
-  world.AddNode(NodeId(2), [&](Runtime& runtime) { return std::make_unique<DriverCaller>(runtime, method, outcome); },
+  world.AddNode(NodeId(2), [&](Runtime& runtime) { return std::make_unique<PdTestCaller>(runtime, method, outcome); },
                 {.has_engine = false});
   world.BootAll();
   world.RunUntil([&] { return outcome.has_value(); }, seconds(10));
@@ -67,11 +67,11 @@ StatusCode OutcomeOfDriverAnswers(const std::vector<StatusCode>& codes, RpcMetho
 
 TEST_CASE("PdClient: a refusal of a later attempt does not deny the effect of an earlier one") {
   for (const StatusCode refusal : {StatusCode::kVersionMismatch, StatusCode::kNoSpace}) {
-    CHECK(OutcomeOfDriverAnswers({StatusCode::kUnknownOutcome, refusal}) == StatusCode::kUnknownOutcome);
-    CHECK(OutcomeOfDriverAnswers({StatusCode::kBusy, refusal}) == refusal);
+    CHECK(OutcomeOfPdAnswers({StatusCode::kUnknownOutcome, refusal}) == StatusCode::kUnknownOutcome);
+    CHECK(OutcomeOfPdAnswers({StatusCode::kBusy, refusal}) == refusal);
   }
   // This answer tells the caller about the state, which includes the earlier attempt.
-  CHECK(OutcomeOfDriverAnswers({StatusCode::kUnknownOutcome, StatusCode::kNotFound}) == StatusCode::kNotFound);
+  CHECK(OutcomeOfPdAnswers({StatusCode::kUnknownOutcome, StatusCode::kNotFound}) == StatusCode::kNotFound);
 }
 
 TEST_CASE("PdClient: a request that its own lost attempt contradicts has an unknown outcome") {
@@ -79,8 +79,8 @@ TEST_CASE("PdClient: a request that its own lost attempt contradicts has an unkn
                                           PdMethod::kChangeRegion};
   for (const RpcMethod method : methods) {
     for (const StatusCode refusal : {StatusCode::kAlreadyExists, StatusCode::kNotFound, StatusCode::kConflict}) {
-      CHECK(OutcomeOfDriverAnswers({StatusCode::kUnknownOutcome, refusal}, method) == StatusCode::kUnknownOutcome);
-      CHECK(OutcomeOfDriverAnswers({StatusCode::kBusy, refusal}, method) == refusal);
+      CHECK(OutcomeOfPdAnswers({StatusCode::kUnknownOutcome, refusal}, method) == StatusCode::kUnknownOutcome);
+      CHECK(OutcomeOfPdAnswers({StatusCode::kBusy, refusal}, method) == refusal);
     }
   }
 }

@@ -6,7 +6,7 @@
 namespace orrery {
 namespace {
 
-Result<clusterpb::Settings> AskSettings(PdClient& pd, const clusterpb::Settings& request, Deadline deadline) {
+Result<clusterpb::Settings> CallSettings(PdClient& pd, const clusterpb::Settings& request, Deadline deadline) {
   const MethodEffect effect = request.settings().empty() ? MethodEffect::kRead : MethodEffect::kIdempotent;
   const Result<Bytes> answer = pd.Ask({ClusterMethod::kSettings, request.SerializeAsString(), effect}, deadline);
   if (answer.ok()) return ParseClusterMessage<clusterpb::Settings>(*answer);
@@ -24,12 +24,12 @@ ClusterSettings SettingsByName(const clusterpb::Settings& message) {
 }  // namespace
 
 Result<ClusterSettings> ReadSettings(PdClient& pd, Deadline deadline) {
-  ORRERY_ASSIGN_OR_RETURN(const clusterpb::Settings answer, AskSettings(pd, {}, deadline));
+  ORRERY_ASSIGN_OR_RETURN(const clusterpb::Settings answer, CallSettings(pd, {}, deadline));
   return SettingsByName(answer);
 }
 
 Result<ClusterSettings> ChangeSettings(PdClient& pd, const ClusterSettings& changes, Deadline deadline) {
-  ORRERY_ASSIGN_OR_RETURN(clusterpb::Settings answer, AskSettings(pd, {}, deadline));
+  ORRERY_ASSIGN_OR_RETURN(clusterpb::Settings answer, CallSettings(pd, {}, deadline));
   clusterpb::Settings request;
   for (const auto& [name, value] : changes) {
     clusterpb::Setting& setting = *request.add_settings();
@@ -40,7 +40,7 @@ Result<ClusterSettings> ChangeSettings(PdClient& pd, const ClusterSettings& chan
   ChangeScope attempts;
   do {
     request.set_revision(answer.revision());
-    ORRERY_ASSIGN_OR_RETURN(answer, attempts.Conclude(AskSettings(pd, request, deadline)));
+    ORRERY_ASSIGN_OR_RETURN(answer, attempts.Conclude(CallSettings(pd, request, deadline)));
   } while (answer.outdated());
   return SettingsByName(answer);
 }

@@ -18,7 +18,7 @@ constexpr Duration kHashAnswerTimeout = seconds(3);
 constexpr Duration kFirstHashPause = milliseconds(10);
 constexpr Duration kHashPauseMax = milliseconds(500);
 
-PendingCall AskForHash(Runtime& runtime, RpcClient& rpc, HashedEntry entry, StoreId store, Deadline deadline) {
+PendingCall RequestHash(Runtime& runtime, RpcClient& rpc, HashedEntry entry, StoreId store, Deadline deadline) {
   clusterpb::StateHashRequest request;
   request.set_region(entry.region.value());
   request.set_index(entry.index.value());
@@ -40,7 +40,7 @@ Result<ChecksumResponse> HashIn(const RpcReply& reply) {
 std::optional<LogIndex> BeginHashing(Runtime& runtime, RpcClient& rpc, RegionId region, std::span<const StoreId> stores,
                                      Deadline deadline) {
   std::vector<PendingCall> calls;
-  for (const StoreId store : stores) calls.push_back(AskForHash(runtime, rpc, {region, LogIndex()}, store, deadline));
+  for (const StoreId store : stores) calls.push_back(RequestHash(runtime, rpc, {region, LogIndex()}, store, deadline));
   std::optional<LogIndex> index;
   for (PendingCall& call : calls) {
     const Result<ChecksumResponse> begun = HashIn(call.Get());
@@ -60,7 +60,7 @@ void CollectStateHashes(Runtime& runtime, RpcClient& rpc, HashedEntry entry, std
   const Status busy = Retry(runtime, {kFirstHashPause, kHashPauseMax}, deadline, [&]() -> NextTry {
     std::vector<std::pair<size_t, PendingCall>> calls;
     for (const size_t i : std::exchange(open, {}))
-      calls.emplace_back(i, AskForHash(runtime, rpc, entry, stores[i], deadline));
+      calls.emplace_back(i, RequestHash(runtime, rpc, entry, stores[i], deadline));
     Status refusal;
     for (auto& [i, call] : calls) {
       const Result<ChecksumResponse> answer = HashIn(call.Get());

@@ -9,8 +9,8 @@ namespace orrery {
 namespace {
 
 /// A placement driver whose decisions are applied at once, through bytes, as the log holds them.
-struct TimelineScene {
-  explicit TimelineScene(uint32_t version = FirstVersionWith(Feature::kHistories)) {
+struct TimelineFixture {
+  explicit TimelineFixture(uint32_t version = FirstVersionWith(Feature::kHistories)) {
     Do(PdCommand{.decided_on = state.decided_at(), .records = {ClusterVersion{version}, TimestampsBelow{13'000}}});
   }
   void Do(const Result<PdCommand>& decided) {
@@ -27,9 +27,9 @@ struct TimelineScene {
 };
 
 TEST_CASE("Timeline: a copy that is put back contains the moments before the copy, and none after") {
-  TimelineScene original;
+  TimelineFixture original;
   original.BeginEra(1, 0);
-  TimelineScene put_back = original;
+  TimelineFixture put_back = original;
   original.BeginEra(2, 20'000);
   put_back.BeginEra(3, 15'000);
   CHECK(original.Contains(19'999, 1));
@@ -43,7 +43,7 @@ TEST_CASE("Timeline: a copy that is put back contains the moments before the cop
 }
 
 TEST_CASE("Timeline: a moment without an era is refused only if it is older than the cluster") {
-  TimelineScene founded;
+  TimelineFixture founded;
   PdState upgraded;
   founded.state.VisitRows(
       [&](ByteView name, std::optional<ByteView> value) { REQUIRE(upgraded.Restore(name, value.value_or("")).ok()); });
@@ -51,7 +51,7 @@ TEST_CASE("Timeline: a moment without an era is refused only if it is older than
   CHECK(founded.Contains(10'000, 0));
   CHECK_FALSE(founded.Contains(9'999, 0));
 
-  const TimelineScene not_finalized(1);
+  const TimelineFixture not_finalized(1);
   CHECK(not_finalized.Contains(10'000, 0));
   CHECK_FALSE(not_finalized.Contains(9'999, 0));
 
@@ -61,33 +61,33 @@ TEST_CASE("Timeline: a moment without an era is refused only if it is older than
 }
 
 TEST_CASE("Timeline: an era is recorded once, only from cluster version 4 on, and the oldest are forgotten") {
-  TimelineScene earlier(FirstVersionWith(Feature::kHistories) - 1);
+  TimelineFixture earlier(FirstVersionWith(Feature::kHistories) - 1);
   CHECK(DecideEra(earlier.state, {.id = 1}, 5).records.empty());
   CHECK(ColdStartMs(earlier.state, 20'000, seconds(1)) == 0);
-  TimelineScene scene;
-  for (uint64_t id = 1; id <= kErasMax + 1; ++id) scene.BeginEra(id, 20'000 + id);
-  CHECK(DecideEra(scene.state, {.id = kErasMax + 1}, 0).records.empty());
-  CHECK_FALSE(scene.Contains(11'000, 1));
-  CHECK(scene.Contains(11'000, 2));
+  TimelineFixture fixture;
+  for (uint64_t id = 1; id <= kErasMax + 1; ++id) fixture.BeginEra(id, 20'000 + id);
+  CHECK(DecideEra(fixture.state, {.id = kErasMax + 1}, 0).records.empty());
+  CHECK_FALSE(fixture.Contains(11'000, 1));
+  CHECK(fixture.Contains(11'000, 2));
 }
 
 TEST_CASE("Timeline: a start is cold unless somebody has led since the process started") {
-  const TimelineScene scene;  // The limit was asked for at 10 s.
-  CHECK(ColdStartMs(scene.state, 20'000, seconds(2)) == 20'000);
-  CHECK(ColdStartMs(scene.state, 20'000, seconds(11)) == 0);
+  const TimelineFixture fixture;  // The limit was asked for at 10 s.
+  CHECK(ColdStartMs(fixture.state, 20'000, seconds(2)) == 20'000);
+  CHECK(ColdStartMs(fixture.state, 20'000, seconds(11)) == 0);
 }
 
 TEST_CASE("Timeline: keyspaces keep the times of their creation and deletion") {
-  TimelineScene scene;
-  scene.Do(DecideKeyspace(scene.state, "shop", 0, Timestamp(10)));
-  scene.Do(DecideKeyspaceDeletion(scene.state, "shop", 1, Timestamp(20)));
-  scene.Do(DecideKeyspace(scene.state, "shop", 7, Timestamp(30)));
+  TimelineFixture fixture;
+  fixture.Do(DecideKeyspace(fixture.state, "shop", 0, Timestamp(10)));
+  fixture.Do(DecideKeyspaceDeletion(fixture.state, "shop", 1, Timestamp(20)));
+  fixture.Do(DecideKeyspace(fixture.state, "shop", 7, Timestamp(30)));
   const KeyspaceLife first{.id = 1, .name = "shop", .created = Timestamp(10), .deleted = Timestamp(20)};
   const KeyspaceLife second{.id = 7, .name = "shop", .created = Timestamp(30)};
   const KeyspaceLife always{.name = kDefaultKeyspaceName};
-  CHECK(KeyspaceLivesSince(scene.state, Timestamp(19)).lives == std::vector{always, first, second});
-  CHECK(KeyspaceLivesSince(scene.state, Timestamp(20)).lives == std::vector{always, second});
-  CHECK(KeyspaceLivesSince(scene.state, Timestamp(20)).numbers_below == 8);
+  CHECK(KeyspaceLivesSince(fixture.state, Timestamp(19)).lives == std::vector{always, first, second});
+  CHECK(KeyspaceLivesSince(fixture.state, Timestamp(20)).lives == std::vector{always, second});
+  CHECK(KeyspaceLivesSince(fixture.state, Timestamp(20)).numbers_below == 8);
   CHECK(first.Includes(Timestamp(10)));
   CHECK_FALSE(first.Includes(Timestamp(20)));
 }

@@ -43,14 +43,14 @@ std::string Readiness::Problem() {
   const Deadline deadline = Deadline::After(runtime.clock.Now(), kReadinessTimeout);
   std::string problem;
   const auto check = [&]() -> NextTry {
-    problem = parts_.pd == nullptr ? ProblemWithoutDriver() : ProblemWithDriver(deadline);
+    problem = parts_.pd == nullptr ? ProblemWithoutPd() : ProblemWithPd(deadline);
     return problem.empty() ? Status::Ok() : NextTry::Later({StatusCode::kUnavailable, problem});
   };
   Retry(runtime, Backoff::Every(kReadinessPoll), grace, check).IgnoreError();  // The last problem is the result.
   return problem;
 }
 
-std::string Readiness::ProblemWithoutDriver() const {
+std::string Readiness::ProblemWithoutPd() const {
   if (parts_.store.peers().empty()) return "not a member of a cluster: see ctl init and ctl add";
   for (const auto& [region, peer] : parts_.store.peers()) {
     if (!peer->conf().IsVoter(peer->id())) return "not a voter of region " + ToString(region);
@@ -59,7 +59,7 @@ std::string Readiness::ProblemWithoutDriver() const {
   return "";
 }
 
-std::string Readiness::ProblemWithDriver(Deadline deadline) {
+std::string Readiness::ProblemWithPd(Deadline deadline) {
   // Only a leader that has a quorum issues timestamps. Not GetTimestamp: clients would share this short deadline.
   const Result<Bytes> timestamp = parts_.pd->Ask(PdMethod::kTimestamps, EncodePd(TakeRequest()), deadline);
   if (!timestamp.ok()) {

@@ -37,8 +37,8 @@ class Readiness {
 
  private:
   std::string OwnProblem() const;
-  std::string ProblemWithoutDriver() const;
-  std::string ProblemWithDriver(Deadline deadline);
+  std::string ProblemWithoutPd() const;
+  std::string ProblemWithPd(Deadline deadline);
 
   Parts parts_;
   bool regions_exist_ = false;

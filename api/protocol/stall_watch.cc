@@ -15,13 +15,13 @@ class StallWatch::GuardedStream final : public Stream {
         below_(std::move(below)),
         listed_(watch.streams_, ++watch.accepted_, below_.get()),
         // It may have waited to be accepted.
-        empty_at_(watch.IsSettling() ? Instant::Min() : watch.Look()) {}
+        empty_at_(watch.IsSettling() ? Instant::Min() : watch.CheckForPause()) {}
 
   Result<size_t> Read(std::span<char> out, Deadline deadline) override {
-    const Instant began = watch_.Look();
+    const Instant began = watch_.CheckForPause();
     Result<size_t> got = below_->Read(out, deadline);
-    if (got.ok() && *got > 0) watch_.LookAgain();
-    const Instant now = watch_.Look();
+    if (got.ok() && *got > 0) watch_.CheckWithFreshClock();
+    const Instant now = watch_.CheckForPause();
     if (empty_at_ >= watch_.stall_ended_) return got;
     // If it had to wait after the stall, nothing had piled up.
     if (now - std::max(began, watch_.stall_ended_) >= watch_.step_) empty_at_ = now;
@@ -66,10 +66,10 @@ StallWatch::StallWatch(Runtime& runtime, Duration pause_max)
                runtime.process},
       pause_max_(pause_max),
       step_(pause_max / 4),
-      looked_(runtime.clock.Now()),
-      timer_(runtime.scheduler, [this] { timer_.Arm(Look() + step_); }) {
+      checked_at_(runtime.clock.Now()),
+      timer_(runtime.scheduler, [this] { timer_.Arm(CheckForPause() + step_); }) {
   ORRERY_ASSERT(step_ > Duration::zero());
-  timer_.Arm(looked_ + step_);
+  timer_.Arm(checked_at_ + step_);
 }
 
 Result<std::unique_ptr<StreamListener>> StallWatch::Listen(std::string_view address) {
@@ -81,25 +81,25 @@ Result<std::unique_ptr<Stream>> StallWatch::Connect(std::string_view address, De
   return runtime_.streams.Connect(address, deadline);
 }
 
-Instant StallWatch::Look() {
+Instant StallWatch::CheckForPause() {
   const Instant now = runtime_.clock.Now();
-  LookAt(now);
+  CheckForPauseAt(now);
   return now;
 }
 
 /// The simulator may pause a process at each FreshNow, so one for each request would leave it little time to run. The
 /// wall clock tells when to ask.
-void StallWatch::LookAgain() {
+void StallWatch::CheckWithFreshClock() {
   const Duration wall(runtime_.clock.WallNow().nanos);
   const Duration since = wall - std::exchange(wall_, wall);
-  LookAt(since >= Duration::zero() && since < step_ ? runtime_.clock.Now() : runtime_.clock.FreshNow());
+  CheckForPauseAt(since >= Duration::zero() && since < step_ ? runtime_.clock.Now() : runtime_.clock.FreshNow());
 }
 
-void StallWatch::LookAt(Instant now) {
-  const Duration pause = now - looked_;
+void StallWatch::CheckForPauseAt(Instant now) {
+  const Duration pause = now - checked_at_;
   // What waited through the last stall may still be unread, so that a much shorter pause continues it.
-  const Duration tolerated = looked_ - step_ < stall_ended_ ? step_ * 3 / 2 : pause_max_;
-  looked_ = std::max(looked_, now);
+  const Duration tolerated = checked_at_ - step_ < stall_ended_ ? step_ * 3 / 2 : pause_max_;
+  checked_at_ = std::max(checked_at_, now);
   if (pause <= tolerated) return;
   ORRERY_PROBE(runtime_.probes, "server.stall.paused");
   ORRERY_LOG(runtime_.log, LogLevel::kWarn, "node",
@@ -108,12 +108,12 @@ void StallWatch::LookAt(Instant now) {
 }
 
 void StallWatch::EndStall() {
-  stall_ended_ = looked_;
+  stall_ended_ = checked_at_;
   ++stalls_;
 }
 
 bool StallWatch::StalledSince(Instant at) {
-  LookAgain();
+  CheckWithFreshClock();
   return at < stall_ended_;
 }
 
@@ -127,7 +127,7 @@ void StallWatch::NoteContact() {
   ORRERY_PROBE(runtime_.probes, "server.stall.cut_off");
   ORRERY_LOG(runtime_.log, LogLevel::kWarn, "node",
              "the store was cut off from its cluster: closing {} client connections", streams_.size());
-  Look();
+  CheckForPause();
   EndStall();
   for (const auto& [number, stream] : streams_) stream->Close();
 }

@@ -41,11 +41,11 @@ class StallWatch final : private StreamTransport {
   Result<std::unique_ptr<StreamListener>> Listen(std::string_view address) override;
   Result<std::unique_ptr<Stream>> Connect(std::string_view address, Deadline deadline) override;
   /// Checks whether a pause has just ended, and returns the time. The first event after a pause thus detects it.
-  Instant Look();
+  Instant CheckForPause();
   /// Like Look, but also detects a pause within the current event-loop iteration, during which Clock::Now stands still.
   /// Call it before trusting input.
-  void LookAgain();
-  void LookAt(Instant now);
+  void CheckWithFreshClock();
+  void CheckForPauseAt(Instant now);
   void EndStall();
 
   Runtime& runtime_;
@@ -53,8 +53,8 @@ class StallWatch final : private StreamTransport {
   const Duration pause_max_;
   /// The interval between periodic checks. All input that has waited is also read within this time.
   const Duration step_;
-  Instant looked_;
-  Duration wall_{};  ///< The wall-clock time since 1970 at the last LookAgain.
+  Instant checked_at_;
+  Duration wall_{};  ///< The wall-clock time since 1970 at the last CheckWithFreshClock.
   Instant stall_ended_ = Instant::Min();
   bool has_had_contact_ = false;
   bool is_cut_off_ = false;

@@ -18,8 +18,8 @@ namespace {
 
 constexpr size_t kResolvingMax = 64;
 constexpr size_t kRegionsAskedAtOnce = 256;
-constexpr TunableDuration kGuessPatience("timeout.backup.region_borders", seconds(3), milliseconds(1));
-constexpr Duration kAccessSyncPatience = seconds(5);
+constexpr TunableDuration kRegionBordersTimeout("timeout.backup.region_borders", seconds(3), milliseconds(1));
+constexpr Duration kAccessSyncTimeout = seconds(5);
 
 KeySpan RangeOf(KeyMode mode, std::optional<Keyspace> keyspace) {
   if (keyspace) return RowsOfKeyspace(mode, *keyspace);
@@ -63,18 +63,19 @@ std::string DescribeRowKey(ByteView row_key) {
                      Printable(parts->user_key), parts->keyspace.id);
 }
 
-Cluster::Cluster(Runtime& runtime, RpcClient& rpc, KvClient& kv, PdClient* pd, ClientOptions options, Duration patience)
+Cluster::Cluster(Runtime& runtime, RpcClient& rpc, KvClient& kv, PdClient* pd, ClientOptions options,
+                 Duration step_timeout)
     : runtime_(runtime),
       rpc_(rpc),
       kv_(kv),
       pd_(pd),
-      patience_(patience),
+      step_timeout_(step_timeout),
       ids_(runtime.random.Split("backup").Split(rpc.NextUser())),
       regions_(runtime, rpc, std::move(options)),
       resolving_(runtime.domain, "backup: resolvers", kResolvingMax) {}
 
 Deadline Cluster::Soon() const {
-  return Deadline::After(runtime_.clock.Now(), patience_);
+  return Deadline::After(runtime_.clock.Now(), step_timeout_);
 }
 
 Bytes Cluster::EndWithin(const Route& route, const Bytes& end) {
@@ -175,7 +176,7 @@ std::vector<Bytes> Cluster::GuessBorders() {
   std::vector<Bytes> borders;
   if (pd_ == nullptr) return borders;
   const Result<PdOverview> known =
-      pd_->Overview(Soon().Earlier(Deadline::After(runtime_.clock.Now(), kGuessPatience.Get())));
+      pd_->Overview(Soon().Earlier(Deadline::After(runtime_.clock.Now(), kRegionBordersTimeout.Get())));
   if (!known.ok()) return borders;
   for (const RegionOverview& each : known->regions) borders.push_back(each.region.begin);
   return borders;
@@ -255,7 +256,7 @@ Result<std::vector<StoreId>> Cluster::ImportAccess(ByteView exported) {
   ORRERY_RETURN_IF_ERROR(access.Import(exported, Soon()));
   ORRERY_ASSIGN_OR_RETURN(const accesspb::Policy policy, access.Read(Soon()));
   ORRERY_ASSIGN_OR_RETURN(const std::vector<StoreId> stores, access.Processes(Soon()));
-  return access.Sync(policy.revision(), stores, Deadline::After(runtime_.clock.Now(), kAccessSyncPatience)).unreached;
+  return access.Sync(policy.revision(), stores, Deadline::After(runtime_.clock.Now(), kAccessSyncTimeout)).unreached;
 }
 
 Status Cluster::CheckUpgraded(Feature needed) {

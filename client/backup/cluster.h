@@ -27,13 +27,14 @@ std::vector<KeySpan> DivideAt(const std::vector<KeySpan>& ranges, const std::vec
 std::string DescribeRowKey(ByteView row_key);
 
 /// The client through which backups and restores access a cluster. Many fibers may share one. Functions that return a
-/// Status or a Result suspend. They retry while regions change, and fail with kTimeout if one step exceeds `patience`.
+/// Status or a Result suspend. They retry while regions change, and fail with kTimeout if one step exceeds
+/// `step_timeout`.
 class Cluster {
  public:
   using Route = RegionCaller::Route;
 
-  /// `pd` is null in a cluster without PD. `patience` is the timeout of one step. The arguments must outlive it.
-  Cluster(Runtime& runtime, RpcClient& rpc, KvClient& kv, PdClient* pd, ClientOptions options, Duration patience);
+  /// `pd` is null in a cluster without PD. `step_timeout` is the timeout of one step. The arguments must outlive it.
+  Cluster(Runtime& runtime, RpcClient& rpc, KvClient& kv, PdClient* pd, ClientOptions options, Duration step_timeout);
 
   Runtime& runtime() { return runtime_; }
   RpcClient& rpc() { return rpc_; }
@@ -98,7 +99,7 @@ class Cluster {
   RpcClient& rpc_;
   KvClient& kv_;
   PdClient* pd_;
-  Duration patience_;
+  Duration step_timeout_;
   Random ids_;
   RegionCaller regions_;
   std::map<uint32_t, LockResolver> resolvers_;  ///< One lock resolver for each keyspace id.

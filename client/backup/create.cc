@@ -17,7 +17,7 @@ namespace {
 /// States that one call tries before it gives up.
 constexpr int kStatesMax = 5;
 constexpr int kRenewalsPerHold = 4;
-constexpr TunableDuration kHoldChangePatience("timeout.backup.hold_change", seconds(2), milliseconds(1));
+constexpr TunableDuration kHoldChangeTimeout("timeout.backup.hold_change", seconds(2), milliseconds(1));
 
 class ClusterBackup final : public RowSource {
  public:
@@ -90,7 +90,7 @@ class ClusterBackup final : public RowSource {
       ORRERY_ASSIGN_OR_RETURN(cut, TakeRawCut(cluster_, draft_.scope, borders_, options_.hold));
     }
     // The cut may have outlasted the hold. A read notices if that has cost any versions.
-    HoldVersions(cut.at, options_.hold, Deadline::After(runtime_.clock.Now(), kHoldChangePatience.Get())).IgnoreError();
+    HoldVersions(cut.at, options_.hold, Deadline::After(runtime_.clock.Now(), kHoldChangeTimeout.Get())).IgnoreError();
     ORRERY_ASSIGN_OR_RETURN(const KeyspaceLives keyspaces, cluster_.KeyspaceLivesSince(Timestamp(UINT64_MAX)));
     ORRERY_ASSIGN_OR_RETURN(Bytes access, options_.with_access ? cluster_.ExportAccess() : Bytes());
     std::map<Bytes, Bytes> etcd_keys;
@@ -183,7 +183,7 @@ class ClusterBackup final : public RowSource {
 
   void Release() {
     ReleasePins();
-    HoldVersions(Timestamp(), Duration(), Deadline::After(runtime_.clock.Now(), kHoldChangePatience.Get()))
+    HoldVersions(Timestamp(), Duration(), Deadline::After(runtime_.clock.Now(), kHoldChangeTimeout.Get()))
         .IgnoreError();
   }
 
@@ -198,7 +198,7 @@ class ClusterBackup final : public RowSource {
         // Never a new hold, which would vouch for a cluster that was rebuilt meanwhile.
         const Timestamp at = draft_.at;
         if (IsStateHeld().value_or(false) && has_state_ && draft_.at == at) {
-          HoldVersions(at, options_.hold, Deadline::After(runtime_.clock.Now(), kHoldChangePatience.Get()))
+          HoldVersions(at, options_.hold, Deadline::After(runtime_.clock.Now(), kHoldChangeTimeout.Get()))
               .IgnoreError();
         }
       }

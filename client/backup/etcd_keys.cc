@@ -12,9 +12,9 @@ namespace {
 constexpr int kEtcdPutsPerRequest = 128;
 constexpr size_t kEtcdBytesPerRequest = size_t{256} << 10;
 /// After so long, a write is sent anew: its term may have ended.
-constexpr TunableDuration kEtcdWritePatience("timeout.backup.etcd_write", seconds(3), milliseconds(2));
+constexpr TunableDuration kEtcdWriteTimeout("timeout.backup.etcd_write", seconds(3), milliseconds(2));
 
-Result<etcdcallpb::Reply> AskEtcd(Cluster& cluster, const etcdcallpb::Call& call, Deadline deadline) {
+Result<etcdcallpb::Reply> CallEtcd(Cluster& cluster, const etcdcallpb::Call& call, Deadline deadline) {
   // Only writes have a number, and the leader refuses one that it has seen.
   const MethodEffect effect = call.number() == 0 ? MethodEffect::kRead : MethodEffect::kRepeatMayFail;
   ORRERY_ASSIGN_OR_RETURN(const Bytes answer,
@@ -32,11 +32,11 @@ Status WriteEtcd(Cluster& cluster, etcdcallpb::Call& call) {
   const Deadline deadline = cluster.Soon();
   Clock& clock = cluster.runtime().clock;
   while (true) {
-    ORRERY_ASSIGN_OR_RETURN(const etcdcallpb::Reply leader, AskEtcd(cluster, etcdcallpb::Call(), deadline));
+    ORRERY_ASSIGN_OR_RETURN(const etcdcallpb::Reply leader, CallEtcd(cluster, etcdcallpb::Call(), deadline));
     call.set_term(leader.term());
     call.set_number(call.number() + 1);
     Status status =
-        AskEtcd(cluster, call, deadline.Earlier(Deadline::After(clock.Now(), kEtcdWritePatience.Get()))).status();
+        CallEtcd(cluster, call, deadline.Earlier(Deadline::After(clock.Now(), kEtcdWriteTimeout.Get()))).status();
     const bool is_open = status.code() == StatusCode::kTimeout || status.code() == StatusCode::kUnknownOutcome;
     if (!is_open || deadline.PassedAt(clock.Now())) return status;
   }
@@ -50,7 +50,7 @@ Result<std::map<Bytes, Bytes>> ExportEtcdKeys(Cluster& cluster) {
   etcdcallpb::Call call;
   call.mutable_range()->set_key(Bytes(1, '\0'));
   call.mutable_range()->set_range_end(Bytes(1, '\0'));
-  Result<etcdcallpb::Reply> reply = AskEtcd(cluster, call, cluster.Soon());
+  Result<etcdcallpb::Reply> reply = CallEtcd(cluster, call, cluster.Soon());
   // While an earlier release is a member, no key can have been written.
   if (reply.code() == StatusCode::kVersionMismatch) return keys;
   ORRERY_RETURN_IF_ERROR(reply.status());

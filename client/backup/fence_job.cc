@@ -71,7 +71,7 @@ Status FenceJob::Advance(FencePhase phase) {
       Fence change = fence_;
       change.phase = phase;
       ORRERY_ASSIGN_OR_RETURN(const Fences fences, cluster_.AskFences(route, &change));
-      ORRERY_RETURN_IF_ERROR(Judge(fences, phase));
+      ORRERY_RETURN_IF_ERROR(CheckFences(fences, phase));
       return end;
     };
     ORRERY_RETURN_IF_ERROR(cluster_.Walk(range, step));
@@ -80,7 +80,7 @@ Status FenceJob::Advance(FencePhase phase) {
 }
 
 /// Whether a region's answer shows `phase`. Takes over the job's phase and timestamps from it.
-Status FenceJob::Judge(const Fences& fences, FencePhase phase) {
+Status FenceJob::CheckFences(const Fences& fences, FencePhase phase) {
   const Fence* const own = fences.Find(fence_.job);
   if (phase <= FencePhase::kFilling) {
     for (const Fence& other : fences.jobs()) {

@@ -28,7 +28,7 @@ class FenceJob {
  private:
   /// Brings all regions to `phase`.
   Status Advance(FencePhase phase);
-  Status Judge(const Fences& fences, FencePhase phase);
+  Status CheckFences(const Fences& fences, FencePhase phase);
   /// Fails with kAlreadyExists if the ranges hold a key. Otherwise returns the largest timestamp of any record in them.
   Result<Timestamp> CheckEmpty();
   Status ChooseTimestamps(Timestamp after, bool advances_time);

@@ -18,15 +18,15 @@ namespace {
 /// they time out and are sent again.
 constexpr size_t kPinsAtOnce = 2048;
 /// For all pins of an attempt. Idle regions stay unchanged even when their pause has ended.
-constexpr TunableDuration kCutPatience("timeout.backup.cut", seconds(5), milliseconds(5));
+constexpr TunableDuration kConsistentCutTimeout("timeout.backup.cut", seconds(5), milliseconds(5));
 /// A pause ends with its confirmation, and else after this time for each region of the cut, or a second.
 constexpr Duration kPausePerRegion = milliseconds(1);
 /// Between attempts, so that clients are not paused most of the time.
 constexpr Duration kCutRetryMin = milliseconds(100);
 constexpr Duration kCutRetryMax = seconds(2);
-constexpr TunableDuration kHoldPatience("timeout.backup.pin_renewal", seconds(1), milliseconds(1));
+constexpr TunableDuration kPinRenewalTimeout("timeout.backup.pin_renewal", seconds(1), milliseconds(1));
 /// A store that is silent for so long has probably restarted, and so lost its pins.
-constexpr TunableDuration kPinnedReadPatience("timeout.backup.pinned_read", seconds(10), milliseconds(5));
+constexpr TunableDuration kPinnedReadTimeout("timeout.backup.pinned_read", seconds(10), milliseconds(5));
 constexpr Duration kPinnedReadRetry = milliseconds(100);
 
 class CutAttempt {
@@ -35,7 +35,8 @@ class CutAttempt {
       : cluster_(cluster),
         hold_(hold),
         pause_(kPausePerRegion * static_cast<int64_t>(regions)),
-        deadline_(cluster.Soon().Earlier(Deadline::After(cluster.runtime().clock.Now(), kCutPatience.Get() + pause_))) {
+        deadline_(cluster.Soon().Earlier(
+            Deadline::After(cluster.runtime().clock.Now(), kConsistentCutTimeout.Get() + pause_))) {
     cut_.id = cluster.NewId();
   }
 
@@ -125,7 +126,7 @@ void HoldPins(Cluster& cluster, uint64_t cut, const std::vector<PinnedRange>& pi
   request.set_hold_ms(static_cast<uint64_t>(hold / milliseconds(1)));
   const auto tell = [&](size_t index) {
     backuppb::HoldPinsResponse response;
-    const Deadline deadline = Deadline::After(cluster.runtime().clock.Now(), kHoldPatience.Get());
+    const Deadline deadline = Deadline::After(cluster.runtime().clock.Now(), kPinRenewalTimeout.Get());
     // A pin that is not released expires, and one that is not renewed is found missing.
     cluster.AskStore(stores[index], StoreMethod::kHoldPins, request, response, deadline).IgnoreError();
     return Status::Ok();
@@ -146,7 +147,7 @@ Result<RowSource::Page> ReadPinned(Cluster& cluster, const std::vector<PinnedRan
   request.set_bytes_max(static_cast<uint32_t>(bytes_max));
   request.set_pin(pinned->pin);
   Runtime& runtime = cluster.runtime();
-  const Deadline deadline = cluster.Soon().Earlier(Deadline::After(runtime.clock.Now(), kPinnedReadPatience.Get()));
+  const Deadline deadline = cluster.Soon().Earlier(Deadline::After(runtime.clock.Now(), kPinnedReadTimeout.Get()));
   backuppb::ExportResponse response;
   ORRERY_RETURN_IF_ERROR(Retry(runtime, Backoff::Every(kPinnedReadRetry), deadline, [&]() -> NextTry {
     const Status asked = cluster.AskStore(pinned->store, StoreMethod::kExport, request, response, deadline);

@@ -16,8 +16,8 @@ namespace {
 
 constexpr TunableSize kKeysPerSplitMax("size.backup.keys_per_split", 32);
 constexpr Duration kSpreadPoll = milliseconds(20);
-constexpr TunableDuration kSpreadPatience("timeout.backup.spread", seconds(3), milliseconds(20));
-constexpr Duration kSpreadPatiencePerKey = milliseconds(50);
+constexpr TunableDuration kSpreadTimeout("timeout.backup.spread", seconds(3), milliseconds(20));
+constexpr Duration kSpreadTimeoutPerKey = milliseconds(50);
 /// Each round moves one replica of a region, or its leadership.
 constexpr int kScatterRounds = 3;
 
@@ -57,7 +57,7 @@ bool SpreadRegions(Runtime& runtime, PdClient& pd, const std::vector<Bytes>& row
   if (row_keys.empty()) return true;
   bool has_borders = false;
   const Deadline deadline = Deadline::After(
-      runtime.clock.Now(), kSpreadPatience.Get() + kSpreadPatiencePerKey * static_cast<int64_t>(row_keys.size()));
+      runtime.clock.Now(), kSpreadTimeout.Get() + kSpreadTimeoutPerKey * static_cast<int64_t>(row_keys.size()));
   int rounds = 0;
   PollUntil(runtime, kSpreadPoll, deadline, [&] {
     const Result<PdOverview> overview = pd.Overview(deadline);

@@ -24,7 +24,7 @@ constexpr TunableSize kQuestionsPerRequest("size.client.feed.questions", 2048);
 constexpr size_t kAskedAloneMax = 32;
 constexpr size_t kAlonePagesPerPage = 8;
 /// A silent store must not hide the writes at the others until the next idle round.
-constexpr Duration kActivityPatience = milliseconds(500);
+constexpr Duration kActivityTimeout = milliseconds(500);
 
 size_t BytesOfEvent(const FeedEvent& event) {
   return sizeof(FeedEvent) + event.row_key.size() + event.value.size();
@@ -173,7 +173,7 @@ void ChangeFeed::AwaitActivity(Deadline deadline) {
     runtime_.scheduler.SleepUntil(std::min(next, latest));
     next = runtime_.clock.Now() + options_.poll;
   } while (is_idle && runtime_.clock.Now() < latest &&
-           !HasActivity(Deadline::At(std::min(latest, runtime_.clock.Now() + kActivityPatience))));
+           !HasActivity(Deadline::At(std::min(latest, runtime_.clock.Now() + kActivityTimeout))));
 }
 
 bool ChangeFeed::HasActivity(Deadline deadline) {

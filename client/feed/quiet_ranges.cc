@@ -17,7 +17,7 @@
 namespace orrery {
 namespace {
 
-constexpr TunableDuration kRenewalPatience("timeout.client.feed.renewal", milliseconds(500), milliseconds(1));
+constexpr TunableDuration kRenewalTimeout("timeout.client.feed.renewal", milliseconds(500), milliseconds(1));
 /// A store that only follows must not delay each round.
 constexpr TunableDuration kMarklessStorePause("timeout.client.feed.silent_store", seconds(3), milliseconds(10));
 
@@ -41,7 +41,7 @@ bool QuietRanges::Add(const KeySpan& keys, Timestamp resolved, const Replicas& r
 
 std::vector<KeySpan> QuietRanges::Renew(feedpb::ChangesRequest request, Deadline deadline) {
   const Instant now = runtime_.clock.Now();
-  Instant latest = now + kRenewalPatience.Get();
+  Instant latest = now + kRenewalTimeout.Get();
   if (!deadline.never()) latest = std::min(latest, now + (deadline.at() - now) / 2);
   std::erase_if(sources_, [now](const auto& known) {
     return known.second.ranges == 0 && !known.second.is_wanted && known.second.skipped_until <= now;

@@ -65,9 +65,9 @@ etcdserverpb::Event MakeEvent(const EtcdHistory::Entry& entry, bool with_previou
 
 }  // namespace
 
-void EtcdWatchers::Handle(const etcdserverpb::WatchRequest& request, bool has_room, const EtcdState& state,
+void EtcdWatchers::Handle(const etcdserverpb::WatchRequest& request, bool has_capacity, const EtcdState& state,
                           Responses& out) {
-  if (request.has_create_request()) return Create(request.create_request(), has_room, state, out);
+  if (request.has_create_request()) return Create(request.create_request(), has_capacity, state, out);
   if (request.has_progress_request()) all_are_owed_progress_ = true;
   if (!request.has_cancel_request()) return;
   const auto watcher = watchers_.find(request.cancel_request().watch_id());
@@ -76,7 +76,7 @@ void EtcdWatchers::Handle(const etcdserverpb::WatchRequest& request, bool has_ro
   Remove(watcher);
 }
 
-void EtcdWatchers::Create(const etcdserverpb::WatchCreateRequest& request, bool has_room, const EtcdState& state,
+void EtcdWatchers::Create(const etcdserverpb::WatchCreateRequest& request, bool has_capacity, const EtcdState& state,
                           Responses& out) {
   Watcher watcher{.request = request, .next = request.start_revision()};
   if (watcher.next == 0) watcher.next = state.head().revision + 1;
@@ -91,7 +91,7 @@ void EtcdWatchers::Create(const etcdserverpb::WatchCreateRequest& request, bool 
     response.set_cancel_reason("mvcc: watcher range is empty");
   } else if (request.watch_id() != 0 && watchers_.contains(request.watch_id())) {
     response.set_cancel_reason("mvcc: duplicate watch ID provided on the WatchStream");
-  } else if (!has_room) {
+  } else if (!has_capacity) {
     response.set_cancel_reason("this member has too many watchers");
   }
   if (!response.cancel_reason().empty()) return response.set_canceled(true);

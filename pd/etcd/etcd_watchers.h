@@ -34,9 +34,9 @@ class EtcdWatchers final : private EtcdWatchIndex::Owner {
   /// Removes all watchers, without responses.
   void Clear();
 
-  /// Handles a request to create or cancel a watcher, or to report progress. If `has_room` is false, a new watcher is
-  /// refused with a cancellation.
-  void Handle(const etcdserverpb::WatchRequest& request, bool has_room, const EtcdState& state, Responses& out);
+  /// Handles a request to create or cancel a watcher, or to report progress. If `has_capacity` is false, a new watcher
+  /// is refused with a cancellation.
+  void Handle(const etcdserverpb::WatchRequest& request, bool has_capacity, const EtcdState& state, Responses& out);
   /// Schedules a progress notification for each watcher that requested them and had no event since the previous call.
   void OnProgressInterval();
   /// Does a bounded amount of work, but never splits a revision. Returns false if there was nothing to do. No future
@@ -55,7 +55,8 @@ class EtcdWatchers final : private EtcdWatchIndex::Owner {
   };
   using Watchers = std::map<int64_t, Watcher>;
 
-  void Create(const etcdserverpb::WatchCreateRequest& request, bool has_room, const EtcdState& state, Responses& out);
+  void Create(const etcdserverpb::WatchCreateRequest& request, bool has_capacity, const EtcdState& state,
+              Responses& out);
   void Remove(Watchers::iterator watcher);
   void MoveToIndex(Watchers::iterator watcher);
   void Resume(int64_t id, int64_t revision) override;

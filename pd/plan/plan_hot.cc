@@ -62,7 +62,7 @@ std::vector<StoreLoad> LoadsOfStores(const Outlook& outlook) {
 /// A busy store takes a region only if it is then about as loaded as the present leader is now. Relieve needs a larger
 /// difference, so the two never undo each other.
 void FollowClients(Outlook& outlook, const std::vector<StoreLoad>& loads) {
-  const double room = outlook.view().policy().hot_requests * kAttractionMax;
+  const double load_max = outlook.view().policy().hot_requests * kAttractionMax;
   std::map<StoreId, double> expected;
   for (const StoreLoad& load : loads) expected[load.store->life.store] = load.per_second;
   for (const auto& [id, measured] : outlook.view().activity().loads()) {
@@ -76,7 +76,7 @@ void FollowClients(Outlook& outlook, const std::vector<StoreLoad>& loads) {
     const auto requests = static_cast<double>(load.per_second);
     double& to_load = expected[to->life.store];
     double& from_load = expected[report->Leader()->life.store];
-    if (to_load + requests > std::max(room, std::max(from_load, requests) + requests * kHotGainMin / 2)) continue;
+    if (to_load + requests > std::max(load_max, std::max(from_load, requests) + requests * kHotGainMin / 2)) continue;
     to_load += requests;
     from_load -= requests;
     outlook.Add({.region = id,

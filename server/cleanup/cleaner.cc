@@ -129,9 +129,9 @@ void Cleaner::Audit() {
   std::optional<KeySpan> keys = task_.ScopeIn(state.region().begin, state.region().end);
   // The border has just been noted, and judging its rows would keep the region of their record awake.
   if (keys) keys->begin = task_.EndOfBorder(*keys);
-  CleanupPortion portion{.state = state};
-  if (!keys || keys->begin >= keys->end || !task_.Read(*keys, portion).ok()) return;
-  for (const CleanupPortion::Finding& finding : portion.findings) {
+  CleanupBatch batch{.state = state};
+  if (!keys || keys->begin >= keys->end || !task_.Read(*keys, batch).ok()) return;
+  for (const CleanupBatch::Finding& finding : batch.findings) {
     ORRERY_PROBE(runtime_.probes, "server.cleanup.audited");
     ORRERY_ASSERT_THAT(notes.Contains(finding.span.begin),
                        fmt::format("cleanup ({}) has forgotten the row {}", name(), Printable(finding.span.begin)));
@@ -143,7 +143,7 @@ Result<bool> Cleaner::Clean(RegionId region, Pass& pass) {
   if (!HasRows(peer)) return false;
   if (peer->applies_in_portions()) {
     // The notes are ahead of its state, so a visit would use them up for nothing.
-    pass.not_before = runtime_.clock.Now() + kCleanupPortionsPause;
+    pass.not_before = runtime_.clock.Now() + kCleanupApplyPoll;
     return true;
   }
   const bool is_leader = peer->is_leader();
@@ -152,35 +152,35 @@ Result<bool> Cleaner::Clean(RegionId region, Pass& pass) {
   if (!rest || rest->empty()) return false;
   KeySpan visited{.begin = rest->begin, .end = rest->end};
   DueRanges& due = task_.due();
-  CleanupPortion portion{.state = state};
+  CleanupBatch batch{.state = state};
   const Instant began = runtime_.clock.Now();
   while (const std::optional<KeySpan> span = due.ready().FirstIn(*rest)) {
-    if (portion.is_full()) {
+    if (batch.is_full()) {
       visited.end = rest->begin;
       break;
     }
-    ORRERY_ASSIGN_OR_RETURN(rest->begin, task_.Read(*span, portion));
+    ORRERY_ASSIGN_OR_RETURN(rest->begin, task_.Read(*span, batch));
     ORRERY_ASSERT(span->begin < rest->begin && rest->begin <= span->end);
-    ++portion.weight;
+    ++batch.weight;
   }
   const Duration reading = runtime_.clock.Now() - began;
-  read_rows_ += portion.rows;
+  read_rows_ += batch.rows;
   std::vector<Bytes> rows;
-  for (const CleanupPortion::Finding& finding : portion.findings) {
+  for (const CleanupBatch::Finding& finding : batch.findings) {
     task_.NoteAgain(finding, due.now_ms(), due.IsUnread(finding.span));
     // A restore may have closed it.
     if (finding.due_ms <= due.now_ms() && state.CheckOpen(finding.span.begin).ok()) rows.push_back(finding.span.begin);
     YieldAfterWork();
   }
-  const bool is_poor = rows.size() * kPoorYieldPart < portion.rows;
+  const bool is_poor = rows.size() * kPoorYieldPart < batch.rows;
   if (!is_leader && !rows.empty()) left_to_leaders_.Add(*task_.ScopeIn(state.region().begin, state.region().end));
   if (is_leader && !rows.empty()) ORRERY_RETURN_IF_ERROR(task_.Remove(state, std::move(rows)));
   ORRERY_PROBE(runtime_.probes, "server.cleanup.portion");
   due.Finish(visited);
   pass.from = visited.end;
-  if (visited.end < rest->end && !portion.findings.empty() && visited.end < portion.findings.back().span.end) {
+  if (visited.end < rest->end && !batch.findings.empty() && visited.end < batch.findings.back().span.end) {
     // The rest of a large collection waits for the keys behind it, which may have timers that nobody knows of yet.
-    pass.from = portion.findings.back().span.end;
+    pass.from = batch.findings.back().span.end;
     pass.has_skipped = true;
   }
   if (is_poor) runtime_.scheduler.SleepFor(std::min(reading * kPausePerReading, kCleanupRound.Get()));

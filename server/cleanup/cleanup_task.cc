@@ -8,7 +8,7 @@
 namespace orrery {
 namespace {
 
-constexpr TunableSize kPortionWeight("size.server.cleanup.rows", 1024);
+constexpr TunableSize kCleanupBatchWeight("size.server.cleanup.rows", 1024);
 constexpr size_t kBytesPerWeight = 2048;
 constexpr uint64_t kCheckAgainMs = 30'000;
 /// A row with a timer is checked again after this part of the time for which it has been due, but no sooner than this.
@@ -17,28 +17,28 @@ constexpr uint64_t kCheckTimerAgainMs = 1000;
 
 }  // namespace
 
-std::unique_ptr<EngineIterator> CleanupPortion::Scan(ColumnFamily family, const KeySpan& span) const {
+std::unique_ptr<EngineIterator> CleanupBatch::Scan(ColumnFamily family, const KeySpan& span) const {
   std::unique_ptr<EngineIterator> row = state.Scan(family, span.begin, span.end);
   row->BypassCache();
   row->SeekToFirst();
   return row;
 }
 
-void CleanupPortion::Count(size_t bytes) {
+void CleanupBatch::Count(size_t bytes) {
   ++rows;
   weight += 1 + bytes / kBytesPerWeight;
   YieldAfterWork(1 + WorkOfBytes(bytes));
 }
 
-bool CleanupPortion::is_full() const {
-  return kPortionWeight.ReachedBy(weight);
+bool CleanupBatch::is_full() const {
+  return kCleanupBatchWeight.ReachedBy(weight);
 }
 
 uint64_t CleanupTask::CheckAgainAtMs() const {
   return due_.now_ms() + kCheckAgainMs;
 }
 
-void CleanupTask::NoteAgain(const CleanupPortion::Finding& finding, uint64_t now_ms, bool was_unread) {
+void CleanupTask::NoteAgain(const CleanupBatch::Finding& finding, uint64_t now_ms, bool was_unread) {
   const bool is_due = finding.due_ms <= now_ms;
   if (finding.since_ms && is_due) {
     const uint64_t wait_ms =

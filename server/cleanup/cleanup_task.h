@@ -14,10 +14,10 @@ namespace orrery {
 /// Cleanup logs one warning per this many failures, because single failures are normal while leaders change.
 inline constexpr uint32_t kCleanupFailuresPerWarning = 12;
 /// Between looks at a replica that applies an entry in portions.
-inline constexpr Duration kCleanupPortionsPause = milliseconds(1);
+inline constexpr Duration kCleanupApplyPoll = milliseconds(1);
 
 /// One batch of cleanup work: what a task has read and found in one snapshot of a region.
-struct CleanupPortion {
+struct CleanupBatch {
   /// A span of keys that needs cleanup at `due_ms`. Its first key is that of an existing row.
   struct Finding {
     KeySpan span;
@@ -59,10 +59,10 @@ class CleanupTask {
   virtual Bytes EndOfBorder(const KeySpan& keys) const { return keys.begin; }
   /// Reads `span` until the portion is full. Returns where it has stopped: after the span's beginning, and at most at
   /// its end. Errors of the engine. Suspends.
-  virtual Result<Bytes> Read(const KeySpan& span, CleanupPortion& portion) = 0;
+  virtual Result<Bytes> Read(const KeySpan& span, CleanupBatch& batch) = 0;
   /// Notes a finding whose visit is about to end. What is due by `now_ms` is checked again a while later, because no
   /// replica can know that a removal will succeed. The rest has a note already, unless it was unread or needs a timer.
-  void NoteAgain(const CleanupPortion::Finding& finding, uint64_t now_ms, bool was_unread);
+  void NoteAgain(const CleanupBatch::Finding& finding, uint64_t now_ms, bool was_unread);
   /// Makes ready now what NoteAgain() has put off among `keys`.
   void CheckAgainNow(const KeySpan& keys) { due_.Anticipate(keys, CheckAgainAtMs()); }
   /// On the region's leader: removes those of `rows` that are still due. Suspends.

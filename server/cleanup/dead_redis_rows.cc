@@ -19,7 +19,7 @@
 namespace orrery {
 namespace {
 
-constexpr TunableDuration kRedisCleanupPatience("timeout.cleanup.redis_rows", seconds(5), milliseconds(2));
+constexpr TunableDuration kRedisCleanupTimeout("timeout.cleanup.redis_rows", seconds(5), milliseconds(2));
 constexpr Duration kTimeEstimateMargin = milliseconds(100);
 constexpr Duration kTimeEstimateMax = seconds(10);
 /// How often the members at the beginning of a region are compared with their record in another one.
@@ -72,12 +72,12 @@ void SkipTo(EngineIterator& row, const Bytes& key) {
 }
 
 /// The head of the record that `put` has committed. Suspends.
-Result<Bytes> CommittedHead(ByteView row_key, const txn::CommitRecord& put, CleanupPortion& portion) {
+Result<Bytes> CommittedHead(ByteView row_key, const txn::CommitRecord& put, CleanupBatch& batch) {
   if (put.value) return *put.value;
-  const auto row = portion.Scan(ColumnFamily::kData, SpanOfPrefix(txn::VersionKey(row_key, put.start)));
+  const auto row = batch.Scan(ColumnFamily::kData, SpanOfPrefix(txn::VersionKey(row_key, put.start)));
   ORRERY_RETURN_IF_ERROR(row->status());
   if (!row->Valid()) return Status(StatusCode::kCorruption, "the value of " + Printable(row_key) + " is missing");
-  portion.Count(row->value().size());
+  batch.Count(row->value().size());
   return Bytes(RedisRecordHead(row->value()));
 }
 
@@ -101,7 +101,7 @@ uint64_t DeadRedisRows::NowMs() {
 }
 
 Deadline DeadRedisRows::Soon() const {
-  return Deadline::After(runtime_.clock.Now(), kRedisCleanupPatience.Get());
+  return Deadline::After(runtime_.clock.Now(), kRedisCleanupTimeout.Get());
 }
 
 void DeadRedisRows::OnPuts(std::span<const WriteBatch::Change> puts) {
@@ -156,9 +156,9 @@ Result<std::optional<Bytes>> DeadRedisRows::ReadRecord(const RegionSnapshot& sta
   return record;
 }
 
-Result<Bytes> DeadRedisRows::Judge(RedisRowJudge& judge, const Bytes& place, ByteView value, CleanupPortion& portion) {
+Result<Bytes> DeadRedisRows::Judge(RedisRowJudge& judge, const Bytes& place, ByteView value, CleanupBatch& batch) {
   using Verdict = RedisRowJudge::Verdict;
-  const auto read = [&](const Bytes& record) { return ReadRecord(portion.state, record); };
+  const auto read = [&](const Bytes& record) { return ReadRecord(batch.state, record); };
   ORRERY_ASSIGN_OR_RETURN(const Verdict verdict, judge.Judge(place, value, read));
   writes_.OnRead(place, verdict);
   if (verdict.role == Verdict::Role::kForeign) counts_.CountForeign(runtime_, place);
@@ -166,21 +166,21 @@ Result<Bytes> DeadRedisRows::Judge(RedisRowJudge& judge, const Bytes& place, Byt
   if (verdict.dead_at_ms != DueRanges::kNever) {
     if (!events_.known()) events_.Refresh();
     const bool is_record = verdict.role == Verdict::Role::kRecord;
-    portion.findings.push_back({.span = is_record ? SpanOfPrefix(TxnRow(place)) : writes_.SpanOf(place, verdict.end),
-                                .due_ms = verdict.dead_at_ms,
-                                .since_ms = is_record ? std::optional(verdict.changed_ms) : std::nullopt});
+    batch.findings.push_back({.span = is_record ? SpanOfPrefix(TxnRow(place)) : writes_.SpanOf(place, verdict.end),
+                              .due_ms = verdict.dead_at_ms,
+                              .since_ms = is_record ? std::optional(verdict.changed_ms) : std::nullopt});
   }
   return TxnRow(place + '\0');
 }
 
-Result<Bytes> DeadRedisRows::Read(const KeySpan& span, CleanupPortion& portion) {
+Result<Bytes> DeadRedisRows::Read(const KeySpan& span, CleanupBatch& batch) {
   RedisRowJudge judge;
   Bytes next = span.begin;
-  const std::unique_ptr<EngineIterator> row = portion.Scan(ColumnFamily::kWrite, span);
-  while (row->Valid() && (next == span.begin || !portion.is_full())) {
+  const std::unique_ptr<EngineIterator> row = batch.Scan(ColumnFamily::kWrite, span);
+  while (row->Valid() && (next == span.begin || !batch.is_full())) {
     ORRERY_ASSIGN_OR_RETURN(const txn::VersionKeyParts version, txn::ParseVersionKey(row->key()));
     ORRERY_ASSIGN_OR_RETURN(const txn::CommitRecord commit, txn::DecodeCommit(row->value()));
-    portion.Count(row->key().size());
+    batch.Count(row->key().size());
     if (!commit.changes()) {
       row->Next();
       continue;
@@ -189,21 +189,21 @@ Result<Bytes> DeadRedisRows::Read(const KeySpan& span, CleanupPortion& portion) 
     if (const Bytes place = PlaceOfRow(version.row_key); !place.empty() && commit.kind == txn::CommitKind::kPut) {
       Bytes head;
       if (IsRecordPlace(place)) {
-        ORRERY_ASSIGN_OR_RETURN(head, CommittedHead(version.row_key, commit, portion));
+        ORRERY_ASSIGN_OR_RETURN(head, CommittedHead(version.row_key, commit, batch));
       }
-      ORRERY_ASSIGN_OR_RETURN(next, Judge(judge, place, head, portion));
+      ORRERY_ASSIGN_OR_RETURN(next, Judge(judge, place, head, batch));
     }
     SkipTo(*row, next);
   }
   ORRERY_RETURN_IF_ERROR(row->status());
   if (!row->Valid()) next = span.end;
-  ORRERY_RETURN_IF_ERROR(NoteLockedRecords({.begin = span.begin, .end = next}, portion));
+  ORRERY_RETURN_IF_ERROR(NoteLockedRecords({.begin = span.begin, .end = next}, batch));
   return next;
 }
 
 /// Long records were noted when they were prewritten, so this visit may use up a note before its record is committed.
-Status DeadRedisRows::NoteLockedRecords(const KeySpan& span, const CleanupPortion& portion) {
-  const std::unique_ptr<EngineIterator> row = portion.Scan(ColumnFamily::kLock, span);
+Status DeadRedisRows::NoteLockedRecords(const KeySpan& span, const CleanupBatch& batch) {
+  const std::unique_ptr<EngineIterator> row = batch.Scan(ColumnFamily::kLock, span);
   for (; row->Valid(); row->Next()) {
     ORRERY_ASSIGN_OR_RETURN(const txn::LockRecord lock, txn::DecodeLock(row->value()));
     const Bytes place = PlaceOfRow(row->key());

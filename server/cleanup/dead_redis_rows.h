@@ -26,7 +26,7 @@ class DeadRedisRows final : public CleanupTask {
   void OnPuts(std::span<const WriteBatch::Change> puts) override;
   void OnReplica(const KeySpan& keys) override;
   Bytes EndOfBorder(const KeySpan& keys) const override;
-  Result<Bytes> Read(const KeySpan& span, CleanupPortion& portion) override;
+  Result<Bytes> Read(const KeySpan& span, CleanupBatch& batch) override;
   Status Remove(const RegionSnapshot& state, std::vector<Bytes> rows) override;
   DueRanges* remembered() override { return &writes_.collections(); }
 
@@ -35,9 +35,9 @@ class DeadRedisRows final : public CleanupTask {
 
  private:
   /// Judges a row that exists. Returns the row key at which reading goes on.
-  Result<Bytes> Judge(RedisRowJudge& judge, const Bytes& place, ByteView value, CleanupPortion& portion);
+  Result<Bytes> Judge(RedisRowJudge& judge, const Bytes& place, ByteView value, CleanupBatch& batch);
   Result<std::optional<Bytes>> ReadRecord(const RegionSnapshot& state, const Bytes& place);
-  Status NoteLockedRecords(const KeySpan& span, const CleanupPortion& portion);
+  Status NoteLockedRecords(const KeySpan& span, const CleanupBatch& batch);
   Status Erase(std::span<const Bytes> places);
   Deadline Soon() const;
 

@@ -38,13 +38,13 @@ void ExpiredRawRows::OnPuts(std::span<const WriteBatch::Change> puts) {
   }
 }
 
-Result<Bytes> ExpiredRawRows::Read(const KeySpan& span, CleanupPortion& portion) {
-  const std::unique_ptr<EngineIterator> row = portion.Scan(ColumnFamily::kData, span);
+Result<Bytes> ExpiredRawRows::Read(const KeySpan& span, CleanupBatch& batch) {
+  const std::unique_ptr<EngineIterator> row = batch.Scan(ColumnFamily::kData, span);
   for (; row->Valid(); row->Next()) {
-    if (row->key() > span.begin && portion.is_full()) return Bytes(row->key());
-    portion.Count(row->key().size() + row->value().size());
+    if (row->key() > span.begin && batch.is_full()) return Bytes(row->key());
+    batch.Count(row->key().size() + row->value().size());
     const uint64_t expiry_ms = RawExpiryMs(row->value());
-    if (expiry_ms != 0) portion.findings.push_back({.span = SpanOfPrefix(row->key()), .due_ms = expiry_ms});
+    if (expiry_ms != 0) batch.findings.push_back({.span = SpanOfPrefix(row->key()), .due_ms = expiry_ms});
   }
   ORRERY_RETURN_IF_ERROR(row->status());
   return span.end;

@@ -16,7 +16,7 @@ class ExpiredRawRows final : public CleanupTask {
 
   uint64_t NowMs() override;
   void OnPuts(std::span<const WriteBatch::Change> puts) override;
-  Result<Bytes> Read(const KeySpan& span, CleanupPortion& portion) override;
+  Result<Bytes> Read(const KeySpan& span, CleanupBatch& batch) override;
   Status Remove(const RegionSnapshot& state, std::vector<Bytes> rows) override;
 
  private:

@@ -63,7 +63,7 @@ void TimerRunner::Visit(const std::vector<Bytes>& keys) {
 }
 
 std::optional<RegionSnapshot> TimerRunner::AwaitState(const std::vector<Bytes>& keys) {
-  for (;; runtime_.scheduler.SleepFor(kCleanupPortionsPause)) {
+  for (;; runtime_.scheduler.SleepFor(kCleanupApplyPoll)) {
     Peer* const peer = store_.FindByKey(keys.front());
     if (!HasRows(peer) || !peer->region().Contains(keys.front()) || !peer->region().Contains(keys.back())) {
       return std::nullopt;
@@ -76,7 +76,7 @@ std::optional<RegionSnapshot> TimerRunner::AwaitState(const std::vector<Bytes>& 
 /// While one of the keys is still due, the leader has probably not reached the others either. The sample varies, so
 /// that a key which stays does not keep their timers.
 Result<bool> TimerRunner::WaitForLeader(const RegionSnapshot& state, const std::vector<Bytes>& keys) {
-  CleanupPortion sample{.state = state};
+  CleanupBatch sample{.state = state};
   const Bytes& sampled = keys[Hash64(keys.front(), task_.NowMs()) % keys.size()];
   ORRERY_RETURN_IF_ERROR(task_.Read(SpanOfPrefix(sampled), sample).status());
   read_rows_ += sample.rows;
@@ -99,15 +99,15 @@ Status TimerRunner::RemoveDue(const RegionSnapshot& state, const std::vector<Byt
     ORRERY_ASSIGN_OR_RETURN(const bool waits, WaitForLeader(state, keys));
     if (waits) return Status::Ok();
   }
-  CleanupPortion portion{.state = state};
+  CleanupBatch batch{.state = state};
   for (const Bytes& key : keys) {
-    ORRERY_RETURN_IF_ERROR(task_.Read(SpanOfPrefix(key), portion).status());
+    ORRERY_RETURN_IF_ERROR(task_.Read(SpanOfPrefix(key), batch).status());
     YieldAfterWork(kWorkPerTimer);
   }
-  read_rows_ += portion.rows;
+  read_rows_ += batch.rows;
   const uint64_t now_ms = task_.NowMs();
   std::vector<Bytes> rows;
-  for (const CleanupPortion::Finding& finding : portion.findings) {
+  for (const CleanupBatch::Finding& finding : batch.findings) {
     // A restore may have closed it.
     if (finding.due_ms <= now_ms && state.CheckOpen(finding.span.begin).ok()) rows.push_back(finding.span.begin);
     task_.NoteAgain(finding, now_ms, false);

@@ -26,7 +26,7 @@ constexpr size_t kEtcdWatcherBytesMax = size_t{8} << 20;
 constexpr Duration kEtcdProgressInterval = minutes(10);
 /// A stream that requires a leader outlasts an ordinary election.
 constexpr Duration kEtcdLeaderlessMax = seconds(3);
-constexpr Duration kEtcdLookAgain = seconds(1);
+constexpr Duration kEtcdWatchPollInterval = seconds(1);
 
 Status EtcdStopped() {
   return EtcdError(StatusCode::kUnavailable, "server stopped");
@@ -120,7 +120,7 @@ class EtcdWatchService::Stream final : public GrpcHandler {
       const Instant now = runtime_.clock.Now();
       if (member_.KnowsLeader()) led_at = now;
       if (call.requires_leader() && now - led_at > kEtcdLeaderlessMax) return EtcdNoLeader();
-      if (now - progress_at >= interval + kEtcdLookAgain / 2) {
+      if (now - progress_at >= interval + kEtcdWatchPollInterval / 2) {
         progress_at = now;
         watchers_.OnProgressInterval();
       }
@@ -129,10 +129,10 @@ class EtcdWatchService::Stream final : public GrpcHandler {
       if (has_worked) {
         AwaitClient(call);
       } else if (!IsOver(call)) {
-        const Deadline look_again = Deadline::After(now, kEtcdLookAgain);
+        const Deadline next_poll = Deadline::After(now, kEtcdWatchPollInterval);
         if (!waiting_.empty() || !watchers_.are_all_indexed()) service_.waking_[number] = &wake_;
         bool was_woken = false;
-        (void)wake_.AwaitUntil(look_again, [&was_woken] { return std::exchange(was_woken, true); });
+        (void)wake_.AwaitUntil(next_poll, [&was_woken] { return std::exchange(was_woken, true); });
         service_.waking_.erase(number);
       }
     }
@@ -148,10 +148,10 @@ class EtcdWatchService::Stream final : public GrpcHandler {
     // A watcher that begins now must not get a write that this member has acknowledged already.
     const bool begins_now = request.has_create_request() && request.create_request().start_revision() == 0;
     if (begins_now && state.head().revision < first.answered_revision) return false;
-    const bool has_room = service_.watcher_bytes_ + first.message.size() < kEtcdWatcherBytesMax;
+    const bool has_capacity = service_.watcher_bytes_ + first.message.size() < kEtcdWatcherBytesMax;
     waiting_bytes_ -= first.message.size() + sizeof(Waiting);
     waiting_.pop_front();
-    watchers_.Handle(request, has_room, state, responses);
+    watchers_.Handle(request, has_capacity, state, responses);
     return true;
   }
 
@@ -249,7 +249,7 @@ void EtcdWatchService::FollowReplica() {
     if (std::exchange(announced, revision) != revision) {
       for (const auto& [number, wake] : waking_) wake->NotifyAll();
     }
-    peer->AwaitApply(Deadline::After(member_.parts().runtime.clock.Now(), kEtcdLookAgain));
+    peer->AwaitApply(Deadline::After(member_.parts().runtime.clock.Now(), kEtcdWatchPollInterval));
   }
 }
 

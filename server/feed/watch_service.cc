@@ -24,11 +24,11 @@ constexpr size_t kWatchPageBytes = size_t{256} << 10;
 /// Below the 4 MiB that gRPC's clients accept by default, unless one value is larger.
 constexpr size_t kWatchMessageBytes = size_t{512} << 10;
 /// After so long without progress the client is told why.
-constexpr Duration kWatchPatience = seconds(30);
+constexpr Duration kWatchStepTimeout = seconds(30);
 constexpr Duration kCursorInterval = seconds(1);
 /// A feed whose client has not taken a message for so long gives way to others.
 constexpr Duration kWatchStalledAfter = seconds(2);
-constexpr Duration kWatchRoomPause = milliseconds(20);
+constexpr Duration kWatchMemoryPoll = milliseconds(20);
 
 GrpcCode GrpcCodeOfFeed(const Status& status) {
   if (IsAccessDenied(status)) return GrpcCode::kPermissionDenied;
@@ -104,7 +104,7 @@ class WatchService::Handler final : public FiberStream<watchpb::WatchRequest> {
     call.Finish(GrpcCodeOfFeed(status), status.message());
   }
 
-  Deadline Soon() const { return Deadline::After(parts_.runtime.clock.Now(), kWatchPatience); }
+  Deadline Soon() const { return Deadline::After(parts_.runtime.clock.Now(), kWatchStepTimeout); }
 
   /// Suspends.
   Result<FeedOptions> ReadOptions(const watchpb::WatchRequest& request) const {
@@ -158,13 +158,13 @@ class WatchService::Handler final : public FiberStream<watchpb::WatchRequest> {
   }
 
   /// Waits while the batches of other feeds take the room. kBusy. Suspends.
-  Status AwaitRoom(const GrpcServerCall& call, HeldBatch& held) {
-    return Retry(parts_.runtime, Backoff::Every(kWatchRoomPause), Soon(), [&]() -> NextTry {
+  Status AwaitMemory(const GrpcServerCall& call, HeldBatch& held) {
+    return Retry(parts_.runtime, Backoff::Every(kWatchMemoryPoll), Soon(), [&]() -> NextTry {
       ORRERY_RETURN_IF_ERROR(CheckPresent(call));
-      const Status room = held.Hold(batch_bytes_);
-      if (room.ok() || service_.held_bytes_ == 0) return room;
+      const Status charged = held.Hold(batch_bytes_);
+      if (charged.ok() || service_.held_bytes_ == 0) return charged;
       service_.EndStalledFeed(MemoryAccount::kTinyBytes);
-      return NextTry::Later(room);
+      return NextTry::Later(charged);
     });
   }
 
@@ -173,7 +173,7 @@ class WatchService::Handler final : public FiberStream<watchpb::WatchRequest> {
     batch_bytes_ = 0;
     for (const FeedEvent& event : batch.events)
       batch_bytes_ += sizeof(event) + event.row_key.size() + event.value.size();
-    ORRERY_RETURN_IF_ERROR(AwaitRoom(call, held));
+    ORRERY_RETURN_IF_ERROR(AwaitMemory(call, held));
     watchpb::WatchResponse response;
     size_t bytes = 0;
     for (FeedEvent& event : batch.events) {

@@ -139,8 +139,9 @@ void DamageRepair::FollowRebuild() {
   const auto may_remove = [&](const ClusterFindings& findings) {
     if (IsRebuilt(findings, self)) return true;
     is_rebuilt = false;
-    const bool lacks_room = parts_.space.level() != SpaceLevel::kOk || LacksRoomToRebuild(findings, self, full_percent);
-    return lacks_room && HasSpareCopies(findings, self.store);
+    const bool lacks_space =
+        parts_.space.level() != SpaceLevel::kOk || LacksSpaceToRebuild(findings, self, full_percent);
+    return lacks_space && HasSpareCopies(findings, self.store);
   };
   if (!Holds(may_remove)) return;
   SetRefilling(!is_rebuilt);

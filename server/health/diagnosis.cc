@@ -389,8 +389,8 @@ std::vector<std::string> ObstaclesToStopping(const ClusterFindings& findings, St
   if (!findings.pd_reached.ok()) obstacles.emplace_back("the placement driver does not answer");
   // Only its leader describes the placement driver's group, unless that runs 0.2.0 or earlier.
   const StoreFindings* const driver = findings.Find(findings.pd_leader);
-  const bool is_old_driver = driver != nullptr && driver->reached.ok() && driver->activity() == nullptr;
-  if (findings.has_pd && findings.pd_reached.ok() && !is_old_driver &&
+  const bool is_old_pd = driver != nullptr && driver->reached.ok() && driver->activity() == nullptr;
+  if (findings.has_pd && findings.pd_reached.ok() && !is_old_pd &&
       std::ranges::none_of(census.groups, &RegionGroup::placement_driver)) {
     obstacles.emplace_back("no leader reports the state of the placement driver");
   }

@@ -69,7 +69,7 @@ bool HasSpareCopies(const ClusterFindings& findings, StoreId store) {
   });
 }
 
-bool LacksRoomToRebuild(const ClusterFindings& findings, const StoreLife& self, uint32_t full_percent) {
+bool LacksSpaceToRebuild(const ClusterFindings& findings, const StoreLife& self, uint32_t full_percent) {
   const StoreFindings* const own = findings.Find(self.store);
   if (own == nullptr || own->activity() == nullptr || own->activity()->capacity_bytes() == 0) return false;
   uint64_t wanted_bytes = 0;

@@ -22,6 +22,6 @@ bool IsRebuilt(const ClusterFindings& findings, const StoreLife& self);
 bool HasSpareCopies(const ClusterFindings& findings, StoreId store);
 /// Whether the disk of `self` is too full for the placement driver to fill it further, or to give it one of the regions
 /// that lack a replica. `full_percent` is the placement driver's setting.
-bool LacksRoomToRebuild(const ClusterFindings& findings, const StoreLife& self, uint32_t full_percent);
+bool LacksSpaceToRebuild(const ClusterFindings& findings, const StoreLife& self, uint32_t full_percent);
 
 }  // namespace orrery

@@ -57,30 +57,30 @@ ClusterSurvey::ClusterSurvey(const Parts& parts) : parts_(parts) {
   findings_.self = parts.store->parts().self.store;
 }
 
-Deadline ClusterSurvey::Patience() const {
+Deadline ClusterSurvey::RequestDeadline() const {
   return Deadline::After(parts_.runtime.clock.Now(), parts_.patience);
 }
 
 void ClusterSurvey::Run() {
   if (findings_.has_pd) {
     findings_.pd_reached = AskPd();
-    AskAboutGarbage();
+    QueryGarbageCollection();
   } else if (parts_.store != nullptr) {
     ReadOwnReplica();
   }
-  AskStores();
+  QueryStores();
 }
 
 Status ClusterSurvey::AskPd() {
   findings_.operators.clear();
   findings_.pd_leader = StoreId();
   ORRERY_ASSIGN_OR_RETURN(OperatorList list,
-                          parts_.pd->Call<OperatorList>(PdAdminMethod::kOperators, Bytes(), Patience()));
+                          parts_.pd->Call<OperatorList>(PdAdminMethod::kOperators, Bytes(), RequestDeadline()));
   findings_.operators = std::move(list.operators);
   findings_.pd_leader = parts_.pd->believed_leader();
   const Instant now = parts_.runtime.clock.Now();
   if (now < regions_due_) return regions_listed_;
-  Result<PdOverview> overview = parts_.pd->Overview(Patience());
+  Result<PdOverview> overview = parts_.pd->Overview(RequestDeadline());
   regions_listed_ = overview.status();
   if (overview.ok()) {
     findings_.replicas = overview->replicas;
@@ -95,11 +95,11 @@ Status ClusterSurvey::AskPd() {
   return regions_listed_;
 }
 
-void ClusterSurvey::AskAboutGarbage() {
+void ClusterSurvey::QueryGarbageCollection() {
   findings_.gc.reset();
   findings_.gc_blockers.clear();
   if (!findings_.pd_reached.ok()) return;
-  const Deadline deadline = Patience();
+  const Deadline deadline = RequestDeadline();
   Result<GcOverview> gc = parts_.pd->Call<GcOverview>(PdAdminMethod::kGc, Bytes(), deadline);
   if (gc.ok()) findings_.gc = *std::move(gc);
   // The leader may run a release that lacks this method.
@@ -143,7 +143,7 @@ std::vector<StoreFindings> ClusterSurvey::KnownStores() const {
   return known;
 }
 
-void ClusterSurvey::AskStores() {
+void ClusterSurvey::QueryStores() {
   const Instant began = parts_.runtime.clock.Now();
   std::vector<StoreFindings> stores = KnownStores();
   ClusterHeat heat;
@@ -171,7 +171,7 @@ void ClusterSurvey::AskStores() {
 void ClusterSurvey::Ask(std::span<StoreFindings> stores, ClusterHeat& heat) {
   clusterpb::InspectRequest inspect;
   inspect.set_activity(true);
-  const Deadline deadline = Patience();
+  const Deadline deadline = RequestDeadline();
   Caller caller(parts_.runtime, parts_.rpc);
   std::vector<PendingCall> traffic_calls;
   std::vector<PendingCall> inspect_calls;

@@ -91,12 +91,12 @@ class ClusterSurvey {
 
  private:
   Status AskPd();
-  void AskAboutGarbage();
+  void QueryGarbageCollection();
   void ReadOwnReplica();
   std::vector<StoreFindings> KnownStores() const;
-  void AskStores();
+  void QueryStores();
   void Ask(std::span<StoreFindings> stores, ClusterHeat& heat);
-  Deadline Patience() const;
+  Deadline RequestDeadline() const;
 
   Parts parts_;
   ClusterFindings findings_;

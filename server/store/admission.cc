@@ -69,8 +69,8 @@ bool Admission::PassesStuckRegions(const Charge& charge) const {
 
 Result<Admission::Ticket> Admission::Admit(RegionId region, uint64_t bytes) {
   ORRERY_ASSERT(region.valid());
-  if (bytes_ > 0 && runtime_.clock.Now() >= next_look_) {
-    next_look_ = runtime_.clock.Now() + kBacklogInterval;
+  if (bytes_ > 0 && runtime_.clock.Now() >= next_check_) {
+    next_check_ = runtime_.clock.Now() + kBacklogInterval;
     window_ = WriteWindow(engine_.Backlog(), options_);
   }
   const Charge charge{.period = (runtime_.clock.Now() - Instant()) / kStuckAfter,

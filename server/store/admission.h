@@ -80,7 +80,7 @@ class Admission {
   Engine& engine_;
   const StoreOptions& options_;
   uint64_t window_;
-  Instant next_look_ = Instant::Min();
+  Instant next_check_ = Instant::Min();
   uint64_t bytes_ = 0;
   std::array<uint32_t, 65> writes_by_width_{};  ///< The number of writes in progress, by the bit width of their size.
   boost::container::flat_map<std::pair<RegionId, int64_t>, uint64_t> bytes_by_period_;

@@ -12,7 +12,7 @@
 namespace orrery {
 namespace {
 
-constexpr Duration kDiskLookInterval = milliseconds(500);
+constexpr Duration kDiskPollInterval = milliseconds(500);
 /// Older measurements say nothing about the disk.
 constexpr Duration kSyncsValidFor = seconds(30);
 
@@ -24,14 +24,14 @@ DiskWatch::DiskWatch(Runtime& runtime, const Committer& committer, Duration time
 }
 
 void DiskWatch::Run() {
-  const Duration interval = std::min(kDiskLookInterval, timeout_ / 4);
+  const Duration interval = std::min(kDiskPollInterval, timeout_ / 4);
   while (true) {
     runtime_.scheduler.SleepFor(interval);
-    Look(interval);
+    Poll(interval);
   }
 }
 
-void DiskWatch::Look(Duration passed) {
+void DiskWatch::Poll(Duration passed) {
   const bool stands_still = was_waiting_ && committer_.awaits_sync() && committer_.stats().syncs == syncs_;
   waiting_ = stands_still ? waiting_ + passed : Duration(0);
   was_waiting_ = committer_.awaits_sync();

@@ -29,7 +29,7 @@ class DiskWatch {
 
  private:
   void Run();
-  void Look(Duration passed);
+  void Poll(Duration passed);
   void Measure(Duration passed);
 
   Runtime& runtime_;

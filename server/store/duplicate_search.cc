@@ -57,8 +57,8 @@ Deadline DuplicateSearch::In(Duration span) const {
 }
 
 Status DuplicateSearch::CheckBeforeStart() {
-  std::set<std::string> addresses = AskWitnesses(kDuplicateStartTimeout).addresses;
-  addresses.insert({address_, AskPlacementDriver(kDuplicateStartTimeout)});
+  std::set<std::string> addresses = QueryWitnesses(kDuplicateStartTimeout).addresses;
+  addresses.insert({address_, QueryPd(kDuplicateStartTimeout)});
   const std::optional<std::string> other = Identify(std::move(addresses), kDuplicateStartTimeout);
   if (!other) return Status::Ok();
   return Status(StatusCode::kAlreadyExists, "store " + ToString(store_) + " is running already, at " + *other);
@@ -69,7 +69,7 @@ Status DuplicateSearch::AwaitDuplicate() {
   int younger = 0;
   while (true) {
     client_.scheduler.SleepFor(kDuplicateRound);
-    const Sighting other = Look(kDuplicateRoundTimeout);
+    const Sighting other = Search(kDuplicateRoundTimeout);
     unused = other.is_in_use ? unused + 1 : 0;
     younger = other.is_older ? younger + 1 : 0;
     if (unused < kRoundsAgainstAddress && younger < kRoundsAgainstAge) continue;
@@ -80,13 +80,13 @@ Status DuplicateSearch::AwaitDuplicate() {
   }
 }
 
-DuplicateSearch::Sighting DuplicateSearch::Look(Duration timeout) {
-  Whereabouts believed = AskWitnesses(timeout);
+DuplicateSearch::Sighting DuplicateSearch::Search(Duration timeout) {
+  Whereabouts believed = QueryWitnesses(timeout);
   believed.addresses.erase(address_);
   const std::optional<std::string> other = Identify(std::move(believed.addresses), timeout);
   // Another name of this very process is no duplicate.
   if (!other || *other == address_) return {};
-  std::string in_use = AskPlacementDriver(timeout);
+  std::string in_use = QueryPd(timeout);
   if (drivers_.empty() && believed.dialled_first.size() == 1) in_use = *believed.dialled_first.begin();
 
   // Asked last: the other one must still be there when this one exits.
@@ -101,7 +101,7 @@ DuplicateSearch::Sighting DuplicateSearch::Look(Duration timeout) {
 }
 
 /// Needs no leader, which may be this very store. The listed address is always among the result.
-DuplicateSearch::Whereabouts DuplicateSearch::AskWitnesses(Duration timeout) {
+DuplicateSearch::Whereabouts DuplicateSearch::QueryWitnesses(Duration timeout) {
   clusterpb::InspectRequest request;
   request.set_locate_store(store_.value());
   const auto infos = Caller(client_, rpc_)
@@ -118,7 +118,7 @@ DuplicateSearch::Whereabouts DuplicateSearch::AskWitnesses(Duration timeout) {
 
 /// The registered address, which the leader knows even if it runs release 0.1.0 or holds no data; empty if no member
 /// says. Each is asked once: when the whole cluster starts, there is no leader to wait for.
-std::string DuplicateSearch::AskPlacementDriver(Duration timeout) {
+std::string DuplicateSearch::QueryPd(Duration timeout) {
   for (const auto& [member, overview] :
        Caller(client_, rpc_).CallAll(drivers_, {PdMethod::kOverview}, In(timeout), DecodePd<PdOverview>)) {
     if (!overview.ok()) continue;

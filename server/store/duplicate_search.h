@@ -52,9 +52,9 @@ class DuplicateSearch {
 
   Deadline In(Duration span) const;
   // The steps of the search. Each suspends, and `timeout` applies to each round of requests.
-  Sighting Look(Duration timeout);
-  Whereabouts AskWitnesses(Duration timeout);
-  std::string AskPlacementDriver(Duration timeout);
+  Sighting Search(Duration timeout);
+  Whereabouts QueryWitnesses(Duration timeout);
+  std::string QueryPd(Duration timeout);
   std::optional<std::string> Identify(std::set<std::string> addresses, Duration timeout);
 
   Runtime& client_;

@@ -54,7 +54,7 @@ LeaderHandover::LeaderHandover(const Parts& parts) : parts_(parts) {
   loop_ = parts_.runtime.domain.Spawn("leader handover", [this] {
     while (true) {
       parts_.runtime.scheduler.SleepFor(kHandoverInterval);
-      Look();
+      Poll();
     }
   });
 }
@@ -127,7 +127,7 @@ const RegionMember* LeaderHandover::Successor(const Peer& peer, const Candidates
 }
 
 /// Suspends.
-void LeaderHandover::Look() {
+void LeaderHandover::Poll() {
   const std::vector<RegionId> due = DueRegions();
   if (due.empty()) return;
   std::set<StoreId> others;

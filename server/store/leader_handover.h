@@ -55,7 +55,7 @@ class LeaderHandover {
   };
   using Candidates = std::map<StoreId, Candidate>;
 
-  void Look();
+  void Poll();
   std::vector<RegionId> DueRegions();
   Candidates Ask(const std::set<StoreId>& stores);
   const RegionMember* Successor(const Peer& peer, const Candidates& candidates) const;

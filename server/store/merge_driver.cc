@@ -21,7 +21,7 @@ namespace {
 /// Also the longest that a source stays frozen for a member that does not answer.
 constexpr TunableDuration kMergeTimeout("timeout.server.merge", milliseconds(1500), milliseconds(3));
 constexpr Duration kMergeRetry = milliseconds(20);
-constexpr TunableDuration kMergeLookInterval("timeout.server.merge_interval", milliseconds(200), milliseconds(10));
+constexpr TunableDuration kMergePollInterval("timeout.server.merge_interval", milliseconds(200), milliseconds(10));
 constexpr size_t kMergesPerStore = 64;
 
 bool IsReadyToMerge(const Result<clusterpb::MergeResponse>& answer) {
@@ -34,7 +34,7 @@ MergeDriver::MergeDriver(Runtime& runtime, Store& store, RpcClient& rpc, PdClien
     : runtime_(runtime), store_(store), rpc_(rpc), pd_(pd), drives_(runtime.domain, "merges", kMergesPerStore) {
   loop_ = runtime_.domain.Spawn("merge driver", [this] {
     while (true) {
-      runtime_.scheduler.SleepFor(kMergeLookInterval.Get());
+      runtime_.scheduler.SleepFor(kMergePollInterval.Get());
       for (const RegionId region : store_.merging()) {
         const MergeRole role = StateOf(region).role;
         if (role == MergeRole::kExpecting || role == MergeRole::kAbandoning) Spawn(region, std::nullopt);
@@ -103,7 +103,7 @@ void MergeDriver::Drive(RegionId target) {
     } else if (Thaw(state.attempt)) {
       stepped = AwaitMergeStep(store_, target, MergeStep::kRelease, state.attempt, Soon());
     }
-    if (!stepped.ok()) runtime_.scheduler.SleepFor(kMergeLookInterval.Get());
+    if (!stepped.ok()) runtime_.scheduler.SleepFor(kMergePollInterval.Get());
   }
 }
 

@@ -52,13 +52,13 @@ PdMemberKeeper::PdMemberKeeper(const Parts& parts) : parts_(parts), unchanged_fr
   loop_ = parts_.runtime.domain.Spawn("placement driver's members", [this] {
     while (true) {
       parts_.runtime.scheduler.SleepFor(kPdMembersInterval);
-      Look();
+      Poll();
     }
   });
 }
 
 /// Suspends.
-void PdMemberKeeper::Look() {
+void PdMemberKeeper::Poll() {
   Runtime& runtime = parts_.runtime;
   const Instant now = runtime.clock.Now();
   const Coordinator* const coordinator = parts_.leader.coordinator();

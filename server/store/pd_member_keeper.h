@@ -32,7 +32,7 @@ class PdMemberKeeper {
   explicit PdMemberKeeper(const Parts& parts);
 
  private:
-  void Look();
+  void Poll();
 
   const Parts parts_;
   LogIndex members_since_;  ///< The value of Peer::conf_since() at the last check.

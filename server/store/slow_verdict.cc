@@ -29,8 +29,8 @@ Fitness::Slowness SlowVerdict::Lag(const Fitness& own, const std::vector<const F
   return exceeds(&Fitness::sync_us) ? Fitness::DISK : Fitness::NOT_SLOW;
 }
 
-void SlowVerdict::Look(Duration passed, const Fitness& own, const std::vector<const Fitness*>& others,
-                       Duration loop_delay) {
+void SlowVerdict::Update(Duration passed, const Fitness& own, const std::vector<const Fitness*>& others,
+                         Duration loop_delay) {
   // Round trips tell nothing while the links of the others stall too.
   const bool is_starved = margin_ > Duration::zero() && loop_delay > 2 * margin_ && !others.empty();
   const Fitness::Slowness lag = is_starved ? Fitness::NETWORK_OR_CPU : Lag(own, others);

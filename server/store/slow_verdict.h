@@ -25,8 +25,8 @@ class SlowVerdict {
 
   /// Updates the verdict with new measurements, taken `passed` after the last ones. `loop_delay` is how late this
   /// store's timers usually fire.
-  void Look(Duration passed, const clusterpb::Fitness& own, const std::vector<const clusterpb::Fitness*>& others,
-            Duration loop_delay = {});
+  void Update(Duration passed, const clusterpb::Fitness& own, const std::vector<const clusterpb::Fitness*>& others,
+              Duration loop_delay = {});
   /// Why the store is slow, or NOT_SLOW.
   clusterpb::Fitness::Slowness slowness() const { return slowness_; }
   /// Returns true if the store would be slow, but for the limit of a minority. It is sent as Fitness::slow_next.

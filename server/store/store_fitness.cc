@@ -51,7 +51,7 @@ StoreFitness::StoreFitness(const Parts& parts)
   loop_ = parts_.runtime.domain.Spawn("fitness", [this] {
     while (true) {
       parts_.runtime.scheduler.SleepFor(kFitnessInterval);
-      Look(kFitnessInterval);
+      Update(kFitnessInterval);
     }
   });
 }
@@ -88,11 +88,11 @@ clusterpb::Fitness StoreFitness::Describe() const {
   return fitness;
 }
 
-void StoreFitness::Look(Duration passed) {
+void StoreFitness::Update(Duration passed) {
   std::vector<const clusterpb::Fitness*> others;
   for (const auto& [store, heartbeat] : parts_.links.Heartbeats()) others.push_back(&heartbeat->fitness());
   const clusterpb::Fitness own = Describe();
-  slow_.Look(passed, own, others, parts_.links.LoopDelay());
+  slow_.Update(passed, own, others, parts_.links.LoopDelay());
   if (slow_.slowness() == own.slowness()) return;
   Runtime& runtime = parts_.runtime;
   if (slow_.slowness() == clusterpb::Fitness::NOT_SLOW) {

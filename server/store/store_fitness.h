@@ -48,7 +48,7 @@ class StoreFitness {
   clusterpb::Fitness Describe() const;
 
  private:
-  void Look(Duration passed);
+  void Update(Duration passed);
   Status SetMaintenance(ByteView request);
 
   const Parts parts_;

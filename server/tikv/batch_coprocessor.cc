@@ -26,7 +26,7 @@ constexpr size_t kBatchCallsMax = 64;
 constexpr TunableSize kBatchPageRows("size.server.tikv.batch_rows", 1024);
 constexpr size_t kRangesAtOnce = 1024;
 /// For one page.
-constexpr Duration kBatchPatience = seconds(60);
+constexpr Duration kBatchCoprocessorTimeout = seconds(60);
 
 /// The same question as a request to one region, with the union of all ranges in order. Suspends.
 Result<coprocessor::Request> JoinRegions(tikvpb::BatchCoprocessorRequest& batch) {
@@ -89,7 +89,7 @@ class BatchCoprocessor::Handler final : public FiberStream<tikvpb::BatchCoproces
   }
 
   Deadline Soon(const GrpcServerCall& call) const {
-    return call.deadline().Earlier(Deadline::After(parts_.runtime.clock.Now(), kBatchPatience));
+    return call.deadline().Earlier(Deadline::After(parts_.runtime.clock.Now(), kBatchCoprocessorTimeout));
   }
 
   Status Compute(GrpcServerCall& call, tikvpb::BatchCoprocessorRequest& batch) {

@@ -15,7 +15,7 @@ namespace orrery {
 namespace {
 
 constexpr size_t kGcCallsMax = 128;
-constexpr Duration kGcPatience = seconds(10);
+constexpr Duration kClientGcTimeout = seconds(10);
 
 tikvpb::KeyErrorResponse GcResponseOf(const Status& status) {
   tikvpb::KeyErrorResponse response;
@@ -46,7 +46,7 @@ void ClientGc::Collect(const CallContext& call, const tikvpb::GCRequest& request
   const Timestamp target(request.safe_point());
   if (target <= reached_) return reply(GcResponseOf(Status::Ok()));
   if (calls_.full()) return reply(GcResponseOf({StatusCode::kBusy, "too many concurrent calls of KvGC"}));
-  const Deadline deadline = call.deadline.Earlier(Deadline::After(runtime_.clock.Now(), kGcPatience));
+  const Deadline deadline = call.deadline.Earlier(Deadline::After(runtime_.clock.Now(), kClientGcTimeout));
   // False only if the node is ending: then nobody is answered.
   std::ignore = calls_.TrySpawn({"gc", ++begun_}, [this, target, deadline, reply = std::move(reply)]() mutable {
     reply(GcResponseOf(Advance(target, deadline)));

@@ -19,7 +19,7 @@ constexpr TunableDuration kResolvedAgeMin("timeout.server.tikv.resolved_interval
 /// Measurements take at most about a tenth of the time, however many regions there are.
 constexpr int kResolvedPauseFactor = 9;
 constexpr TunableDuration kResolvedWait("timeout.server.tikv.resolved_wait", seconds(1), milliseconds(1));
-constexpr Duration kResolvedPatience = seconds(60);
+constexpr Duration kResolvedTimestampTimeout = seconds(60);
 
 }  // namespace
 
@@ -44,7 +44,7 @@ Timestamp ResolvedTimestamp::Get() {
 }
 
 Deadline ResolvedTimestamp::Soon() const {
-  return Deadline::After(runtime_.clock.Now(), kResolvedPatience);
+  return Deadline::After(runtime_.clock.Now(), kResolvedTimestampTimeout);
 }
 
 /// The timestamp comes first: a keyspace that is created later has only later commits.

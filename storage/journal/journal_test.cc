@@ -319,22 +319,22 @@ TEST_CASE("Journal: damage is refused with the name of a file, or changes nothin
     if (!journal::GenerationOf(name) && name != journal::kCheckpointName) continue;
     const std::string path = "engine/" + name;
     const Bytes content = disk.ReadFile(path, SIZE_MAX).value();
-    const auto judge = [&](const std::optional<Bytes>& damaged) {
+    const auto check = [&](const std::optional<Bytes>& damaged) {
       REQUIRE((damaged ? disk.WriteFileDurably(path, *damaged) : disk.Remove(path)).ok());
       const Result<Bytes> replay = ReplayOf(disk);
       REQUIRE((replay.ok() ? *replay == intact : replay.code() == StatusCode::kCorruption));
       if (!replay.ok()) CHECK(replay.status().message().starts_with("engine/"));
       refused += replay.ok() ? 0 : 1;
     };
-    judge(std::nullopt);
+    check(std::nullopt);
     for (size_t at = 0; at < content.size(); at += at % journal::kSectorBytes < 24 ? 8 : 244) {
       INFO(path, " at ", at);
       Bytes damaged = content;
       damaged[at] ^= 4;
-      judge(damaged);
+      check(damaged);
       if (at % journal::kSectorBytes != 0) continue;
-      judge(content.substr(0, at));
-      judge(damaged.replace(at, journal::kSectorBytes, journal::kSectorBytes, '\0'));
+      check(content.substr(0, at));
+      check(damaged.replace(at, journal::kSectorBytes, journal::kSectorBytes, '\0'));
     }
     REQUIRE(disk.WriteFileDurably(path, content).ok());
   }

@@ -20,7 +20,7 @@ constexpr uint32_t kBlobMagic = 2395959;
 constexpr uint64_t kBlobHeaderBytes = 30;
 constexpr uint64_t kBlobRecordBytes = 32;
 constexpr uint64_t kBlobFooterBytes = 32;
-constexpr uint64_t kBlobPortionBytes = uint64_t{1} << 20;
+constexpr uint64_t kBlobReadBytes = uint64_t{1} << 20;
 
 Status DamagedAt(std::string_view part, uint64_t offset) {
   return Status(StatusCode::kCorruption, std::string(part) + " at offset " + std::to_string(offset) + " is damaged");
@@ -57,9 +57,9 @@ Result<uint64_t> CheckBlobRecord(File& file, uint64_t offset, uint64_t limit) {
   const uint64_t end = offset + kBlobRecordBytes + key_bytes + value_bytes;
   if (end > limit) return DamagedAt("the record", offset);
   uint32_t checksum = 0;
-  for (uint64_t at = offset + kBlobRecordBytes; at < end; at += kBlobPortionBytes) {
-    ORRERY_ASSIGN_OR_RETURN(const Bytes portion, ReadExactly(file, at, std::min(kBlobPortionBytes, end - at)));
-    checksum = Crc32c(portion, checksum);
+  for (uint64_t at = offset + kBlobRecordBytes; at < end; at += kBlobReadBytes) {
+    ORRERY_ASSIGN_OR_RETURN(const Bytes chunk, ReadExactly(file, at, std::min(kBlobReadBytes, end - at)));
+    checksum = Crc32c(chunk, checksum);
   }
   if (in.Fixed32() != rocks_log::Masked(checksum)) return DamagedAt("the value of the record", offset);
   return end;

@@ -14,7 +14,7 @@ namespace {
 constexpr size_t kGuardedJobsMax = 128;
 
 /// The subcode tells it from the errors of the disk: only an SstFileManager with a limit, which we lack, would use it.
-rocksdb::IOStatus NoRoomForCompaction() {
+rocksdb::IOStatus NoSpaceForCompaction() {
   return rocksdb::status_to_io_status(rocksdb::Status::SpaceLimit("the compaction would fill the disk"));
 }
 
@@ -27,7 +27,7 @@ class CompactionGuard::File final : public rocksdb::FSWritableFileOwnerWrapper {
 
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
                            rocksdb::IODebugContext* debug) override {
-    return guard_.Admit(*job_, data.size()) ? target()->Append(data, options, debug) : NoRoomForCompaction();
+    return guard_.Admit(*job_, data.size()) ? target()->Append(data, options, debug) : NoSpaceForCompaction();
   }
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
                            const rocksdb::DataVerificationInfo& /*checksum*/, rocksdb::IODebugContext* debug) override {

@@ -243,10 +243,10 @@ Status AllowCompactions(RocksCore& core, bool allowed) {
 }  // namespace
 
 void RocksCore::PauseCompactions() {
-  const bool lacks_room = NoteIfDamaged(FromRocks(compaction_guard->damage())).ok();
+  const bool lacks_space = NoteIfDamaged(FromRocks(compaction_guard->damage())).ok();
   if (!AllowCompactions(*this, false).ok()) return;
   const uint64_t free_bytes = runtime.disk.FreeBytes().value_or(0);
-  if (lacks_room) {
+  if (lacks_space) {
     ORRERY_PROBE(runtime.probes, "storage.compaction.lacked_room");
     ORRERY_LOG(runtime.log, LogLevel::kWarn, "storage",
                "a compaction needs more than the {} MiB that are free, and waits", free_bytes >> 20);

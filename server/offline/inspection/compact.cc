@@ -16,7 +16,7 @@ constexpr uint64_t kSpareBytes = uint64_t{16} << 20;
 constexpr uint64_t kCompactionCacheBytes = uint64_t{8} << 20;
 
 /// The recovery writes the write-ahead log to tables, and no guard stops it before the disk is full.
-Status CheckRoomForRecovery(StoppedDirectory& directory) {
+Status CheckSpaceForRecovery(StoppedDirectory& directory) {
   ORRERY_ASSIGN_OR_RETURN(const std::vector<EngineFile> files, ListFilesOnDisk(directory));
   uint64_t needed = kSpareBytes;
   for (const EngineFile& file : files) needed += file.kind == FileKind::kWal ? file.bytes : 0;
@@ -31,7 +31,7 @@ Result<EngineOptions> PrepareCompaction(StoppedDirectory& directory) {
   VerifyEngineFiles(directory, verdict);
   ORRERY_RETURN_IF_ERROR(verdict.ToStatus());
   ORRERY_RETURN_IF_ERROR(directory.OpenEngine().status());
-  ORRERY_RETURN_IF_ERROR(CheckRoomForRecovery(directory));
+  ORRERY_RETURN_IF_ERROR(CheckSpaceForRecovery(directory));
   ORRERY_ASSIGN_OR_RETURN(EngineOptions options, offline::ReadStoredOptions(directory.stored()));
   options.block_cache_bytes = kCompactionCacheBytes;
   options.reclaim_after = Duration::zero();

@@ -21,7 +21,7 @@ std::string InEngine(const std::string& name) {
   return std::string(kEngineFolder) + "/" + name;
 }
 
-Status Glance(const offline::StoredPath& directory, EngineFile& file) {
+Status QuickCheck(const offline::StoredPath& directory, EngineFile& file) {
   if (file.bytes != file.live->bytes) {
     return Status(StatusCode::kCorruption, "it has " + std::to_string(file.bytes) +
                                                " bytes, and the manifest records " + std::to_string(file.live->bytes));
@@ -62,7 +62,7 @@ Result<std::vector<EngineFile>> ListEngineFiles(StoppedDirectory& directory) {
     EngineFile file{.name = InEngine(live.name), .kind = KindOfFile(live.name).value(), .live = live};
     if (const auto found = others.extract(file.name)) {
       file.bytes = found.mapped().bytes;
-      file.damage = Glance(directory.stored(), file);
+      file.damage = QuickCheck(directory.stored(), file);
     } else {
       file.damage = Status(StatusCode::kCorruption, "the file is missing");
     }

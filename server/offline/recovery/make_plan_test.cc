@@ -15,9 +15,9 @@ namespace orrery::recovery {
 namespace {
 
 /// Stores 1 and 2 survive, 3 to 5 are lost. The placement driver has lost its majority.
-class Scene {
+class PlanFixture {
  public:
-  Scene() {
+  PlanFixture() {
     for (const uint64_t store : {1, 2}) {
       surveys_.push_back({.cluster = ClusterId(7), .store = LifeOf(store), .known_drivers = {StoreId(1)}});
     }
@@ -64,9 +64,9 @@ class Scene {
 };
 
 TEST_CASE("Plan: a region is left alone only if every configuration that may be in force keeps a majority") {
-  Scene scene;
-  scene.AddToBoth(RegionOn(10, 1, "a", "m", {1, 2, 3}));
-  Replica& replica = scene.On(2).replicas.back();
+  PlanFixture fixture;
+  fixture.AddToBoth(RegionOn(10, 1, "a", "m", {1, 2, 3}));
+  Replica& replica = fixture.On(2).replicas.back();
   std::string fate = "listed from 10";
   SUBCASE("unchanged") {
     fate = "kept";
@@ -84,23 +84,23 @@ TEST_CASE("Plan: a region is left alone only if every configuration that may be 
     fate = "kept";
   }
   SUBCASE("a member has a tombstone") {
-    scene.On(2).replicas.pop_back();
-    scene.On(2).removed.push_back({RegionId(10), PeerId(2)});
+    fixture.On(2).replicas.pop_back();
+    fixture.On(2).removed.push_back({RegionId(10), PeerId(2)});
   }
   SUBCASE("a member has another disk") {
-    scene.On(2).replicas.pop_back();
-    scene.On(2).store.incarnation = Incarnation(9);
+    fixture.On(2).replicas.pop_back();
+    fixture.On(2).store.incarnation = Incarnation(9);
   }
-  CHECK(scene.FateOf("b") == fate);
+  CHECK(fixture.FateOf("b") == fate);
 }
 
 TEST_CASE("Plan: the best log is the one with the highest term, and its uncommitted rivals count for nothing") {
-  Scene scene;
-  Replica& stale = scene.Add(1, RegionOn(10, 1, "a", "m", {1, 2, 3, 4, 5}));
+  PlanFixture fixture;
+  Replica& stale = fixture.Add(1, RegionOn(10, 1, "a", "m", {1, 2, 3, 4, 5}));
   stale.last_index = LogIndex(20);
   stale.parts = {RegionOn(10, 2, "f", "m", {1, 2, 3}), RegionOn(11, 2, "a", "f", {1, 2, 3})};
-  scene.Add(2, RegionOn(10, 1, "a", "m", {1, 2, 3, 4, 5})).last_term = Term(3);
-  const Plan plan = scene.Make().value();
+  fixture.Add(2, RegionOn(10, 1, "a", "m", {1, 2, 3, 4, 5})).last_term = Term(3);
+  const Plan plan = fixture.Make().value();
   const Piece& piece = plan.pieces.at(1);
   CHECK(piece.region.Covers(Border("a"), Border("m")));
   CHECK(piece.store() == StoreId(2));
@@ -108,51 +108,51 @@ TEST_CASE("Plan: the best log is the one with the highest term, and its uncommit
 }
 
 TEST_CASE("Plan: a lagging parent supplies the keys of a lost child, and is rebuilt although it has a majority") {
-  Scene scene;
-  scene.Add(1, RegionOn(10, 2, "f", "m", {1, 2, 3})).last_index = LogIndex(30);
-  scene.Add(2, RegionOn(10, 1, "a", "m", {1, 2, 3}));
-  CHECK(scene.FateOf("b") == "listed from 10");
-  CHECK(scene.FateOf("g") == "complete from 10");
-  CHECK(scene.FateOf("x") == "empty");
-  CHECK(scene.Make(false).code() == StatusCode::kConflict);
+  PlanFixture fixture;
+  fixture.Add(1, RegionOn(10, 2, "f", "m", {1, 2, 3})).last_index = LogIndex(30);
+  fixture.Add(2, RegionOn(10, 1, "a", "m", {1, 2, 3}));
+  CHECK(fixture.FateOf("b") == "listed from 10");
+  CHECK(fixture.FateOf("g") == "complete from 10");
+  CHECK(fixture.FateOf("x") == "empty");
+  CHECK(fixture.Make(false).code() == StatusCode::kConflict);
 }
 
 TEST_CASE("Plan: a frozen source is complete only while its target's log shows that it was not absorbed") {
-  Scene scene;
+  PlanFixture fixture;
   for (const uint64_t store : {1, 2}) {
-    Replica& source = scene.Add(store, RegionOn(10, 1, "a", "f", {1, 2, 3}));
+    Replica& source = fixture.Add(store, RegionOn(10, 1, "a", "f", {1, 2, 3}));
     source.reshaping = true;
     source.merge_attempt = "attempt";
     source.frozen_for = RegionId(11);
   }
   SUBCASE("the target is gone") {
-    CHECK(scene.FateOf("b") == "listed from 10");
+    CHECK(fixture.FateOf("b") == "listed from 10");
   }
   SUBCASE("the target expects it") {
-    Replica& target = scene.Add(1, RegionOn(11, 1, "f", "m", {1, 2, 3}));
+    Replica& target = fixture.Add(1, RegionOn(11, 1, "f", "m", {1, 2, 3}));
     target.reshaping = true;
     target.merge_attempt = "attempt";
-    CHECK(scene.FateOf("b") == "complete from 10");
-    CHECK(scene.FateOf("g") == "complete from 11");
+    CHECK(fixture.FateOf("b") == "complete from 10");
+    CHECK(fixture.FateOf("g") == "complete from 11");
   }
   SUBCASE("the target's log absorbs it") {
-    Replica& target = scene.Add(1, RegionOn(11, 1, "f", "m", {1, 2, 3}));
+    Replica& target = fixture.Add(1, RegionOn(11, 1, "f", "m", {1, 2, 3}));
     target.reshaping = true;
     target.parts = {RegionOn(11, 2, "a", "m", {1, 2, 3})};
-    CHECK(scene.FateOf("b") == "complete from 11");
+    CHECK(fixture.FateOf("b") == "complete from 11");
   }
 }
 
 TEST_CASE("Plan: two majorities for one key are refused") {
-  Scene scene;
-  scene.Add(1, RegionOn(10, 1, "a", "m", {1}));
-  scene.Add(2, RegionOn(11, 2, "a", "f", {2}));
-  CHECK(scene.Make().status().message().find("different times") != std::string_view::npos);
+  PlanFixture fixture;
+  fixture.Add(1, RegionOn(10, 1, "a", "m", {1}));
+  fixture.Add(2, RegionOn(11, 2, "a", "f", {2}));
+  CHECK(fixture.Make().status().message().find("different times") != std::string_view::npos);
 }
 
 TEST_CASE("Plan: the placement driver's limits rise above all that is stored, and its other rows stay") {
-  Scene scene;
-  scene.Add(1, RegionOn(10, 4, "", "", {1, 3, 4}));
+  PlanFixture fixture;
+  fixture.Add(1, RegionOn(10, 4, "", "", {1, 3, 4}));
   const std::vector<PdRecord> untouched = {PdPolicy{.merge_bytes = 5}, KeyspaceRecord{.name = "tenant", .id = 1},
                                            ServiceSafePoint{.service = "backup", .expires_ms = 9}, ClusterVersion{2}};
   std::vector<PdRecord> records = {ClusterFacts{.cluster = ClusterId(7), .replicas = 5},
@@ -162,10 +162,10 @@ TEST_CASE("Plan: the placement driver's limits rise above all that is stored, an
                                    RegionOn(12, 9, "a", "b", {3}),
                                    StoreRecord{.life = LifeOf(3)}};
   records.insert(records.end(), untouched.begin(), untouched.end());
-  for (const PdRecord& record : records) scene.On(1).pd_rows[RecordName(record)] = EncodeRecord(record);
-  scene.On(2).maxima = {.region_id = 5000, .region_version = 4, .time_ms = 700, .safe_point = Timestamp(9)};
-  scene.On(2).keyspaces = {0, 1, 4};
-  const Plan plan = scene.Make().value();
+  for (const PdRecord& record : records) fixture.On(1).pd_rows[RecordName(record)] = EncodeRecord(record);
+  fixture.On(2).maxima = {.region_id = 5000, .region_version = 4, .time_ms = 700, .safe_point = Timestamp(9)};
+  fixture.On(2).keyspaces = {0, 1, 4};
+  const Plan plan = fixture.Make().value();
   const PdRows rows = FinalPdRows(plan).value();
   const PdState state = PdStateOf(rows).value();
   for (const PdRecord& record : untouched) CHECK(rows.at(RecordName(record)) == EncodeRecord(record));
@@ -185,14 +185,14 @@ TEST_CASE("Plan: the placement driver's limits rise above all that is stored, an
 
 TEST_CASE("Plan: no revision of etcd's API comes again, and watches from a lost one are cancelled") {
   const auto head_after = [](uint32_t cluster_version, int64_t stored) -> std::optional<EtcdHead> {
-    Scene scene;
-    scene.Add(1, RegionOn(10, 4, "", "", {1, 3, 4}));
+    PlanFixture fixture;
+    fixture.Add(1, RegionOn(10, 4, "", "", {1, 3, 4}));
     const Bytes name(kEtcdHeadRow);
     for (const PdRecord& record : {PdRecord(ClusterVersion{cluster_version}), PdRecord(TimestampsBelow{400})}) {
-      scene.On(1).pd_rows[RecordName(record)] = EncodeRecord(record);
+      fixture.On(1).pd_rows[RecordName(record)] = EncodeRecord(record);
     }
-    if (stored != 0) scene.On(1).pd_rows[name] = EncodeEtcdRow(EtcdHead{.sequence = 5, .revision = stored});
-    const PdRows rows = FinalPdRows(scene.Make().value()).value();
+    if (stored != 0) fixture.On(1).pd_rows[name] = EncodeEtcdRow(EtcdHead{.sequence = 5, .revision = stored});
+    const PdRows rows = FinalPdRows(fixture.Make().value()).value();
     if (!rows.contains(name)) return std::nullopt;
     EtcdCommand found;
     REQUIRE(DecodeEtcdRow(name, rows.at(name), found).ok());
@@ -209,10 +209,10 @@ TEST_CASE("Plan: no revision of etcd's API comes again, and watches from a lost 
 }
 
 TEST_CASE("Plan: surveys that give one version of a region different keys are refused") {
-  Scene scene;
-  scene.AddToBoth(RegionOn(10, 1, "a", "m", {1, 2, 3}));
-  for (const uint64_t store : {1, 2}) scene.On(store).replicas.back().applied.end = Border("z");
-  CHECK(scene.Make().code() == StatusCode::kConflict);
+  PlanFixture fixture;
+  fixture.AddToBoth(RegionOn(10, 1, "a", "m", {1, 2, 3}));
+  for (const uint64_t store : {1, 2}) fixture.On(store).replicas.back().applied.end = Border("z");
+  CHECK(fixture.Make().code() == StatusCode::kConflict);
 }
 
 /// With a checksum that fits, so that the damage reaches the decoder.
@@ -224,24 +224,24 @@ Bytes WithByteChanged(Bytes file, size_t at, uint8_t mask) {
 }
 
 TEST_CASE("Recovery files: a cut or changed plan is refused, and no changed survey crashes the planner") {
-  Scene scene;
-  scene.AddToBoth(RegionOn(10, 1, "a", "m", {1, 2, 3}));
-  scene.Add(1, RegionOn(11, 1, "m", "z", {1, 3, 4}));
-  const Bytes plan = EncodePlan(scene.Make().value());
+  PlanFixture fixture;
+  fixture.AddToBoth(RegionOn(10, 1, "a", "m", {1, 2, 3}));
+  fixture.Add(1, RegionOn(11, 1, "m", "z", {1, 3, 4}));
+  const Bytes plan = EncodePlan(fixture.Make().value());
   CHECK(EncodePlan(DecodePlan(plan).value()) == plan);
   for (size_t size = 0; size < plan.size(); ++size) CHECK_FALSE(DecodePlan(plan.substr(0, size)).ok());
   for (size_t at = 0; at + sizeof(uint32_t) < plan.size(); ++at) {
     CAPTURE(at);
     CHECK_FALSE(DecodePlan(WithByteChanged(plan, at, 1)).ok());
   }
-  const Bytes survey = EncodeSurvey(scene.On(1));
+  const Bytes survey = EncodeSurvey(fixture.On(1));
   size_t planned = 0;
   for (size_t at = 0; at + sizeof(uint32_t) < survey.size(); ++at) {
     for (const uint8_t mask : {0x01, 0x0a, 0x80, 0xff}) {
       const Result<Survey> changed = DecodeSurvey(WithByteChanged(survey, at, mask));
       if (!changed.ok()) continue;
-      scene.On(1) = *changed;
-      if (scene.Make().ok()) ++planned;
+      fixture.On(1) = *changed;
+      if (fixture.Make().ok()) ++planned;
     }
   }
   CHECK(planned > 0);

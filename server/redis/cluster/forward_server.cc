@@ -130,10 +130,11 @@ void RedisForwardServer::Receive(StoreId origin, Bytes bytes, Responder responde
   Run& run = entry->second;
   run.Take(*request, std::move(responder));
   const size_t offset = bytes.size() - request->work.size();
-  const bool has_room = run.memory_.Set(2 * bytes.size()).ok();
+  const bool has_memory = run.memory_.Set(2 * bytes.size()).ok();
   auto execute = [this, entry, offset, held = std::move(bytes)] { Execute(entry, ByteView(held).substr(offset)); };
   ++running_;
-  if (!has_room || !fibers_.TrySpawn({"work", run.state_.attempt.run}, std::move(execute))) Finish(entry, std::nullopt);
+  if (!has_memory || !fibers_.TrySpawn({"work", run.state_.attempt.run}, std::move(execute)))
+    Finish(entry, std::nullopt);
 }
 
 void RedisForwardServer::Execute(Runs::iterator entry, ByteView work) {

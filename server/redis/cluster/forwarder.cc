@@ -59,9 +59,9 @@ Result<Bytes> RedisForwarder::Run(StoreId store, ByteView work, FunctionRef<bool
     }
     request.work = {};
     if (!reply.ok()) {
-      const bool insists = has_permitted && result.empty() && now - heard_at < kRedisForwardSilenceMax;
+      const bool keeps_retrying = has_permitted && result.empty() && now - heard_at < kRedisForwardSilenceMax;
       // One request may time out although the store is well: it is held while the work runs.
-      if (++failures > 1 && !insists) {
+      if (++failures > 1 && !keeps_retrying) {
         avoided_until_[store] = now + kPeerAvoided.Get();
         break;
       }

@@ -30,8 +30,8 @@ Status RedisNotAFloat() {
   return RedisError("ERR value is not a valid float");
 }
 
-Status RedisMemoryError(const Status& room) {
-  return room.ok() ? room : RedisError(kRedisNoRoom + std::string(room.message()));
+Status RedisMemoryError(const Status& charged) {
+  return charged.ok() ? charged : RedisError(kRedisNoRoom + std::string(charged.message()));
 }
 
 bool IsRedisMemoryError(const Status& status) {

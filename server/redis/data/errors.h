@@ -22,8 +22,8 @@ Status RedisNotAFloat();
 Status RedisReplyTooLarge(const RespWriter& reply);
 /// Calls `write`, and returns its error, or that for a reply which has become too large. `memory` may be null.
 Status WriteRedisReply(RespWriter& reply, MemoryAccount* memory, FunctionRef<Status()> write);
-/// `room` is an answer of the memory account.
-Status RedisMemoryError(const Status& room);
+/// `charged` is an answer of the memory account.
+Status RedisMemoryError(const Status& charged);
 /// Such an error ends a whole script or MULTI: it does not depend on their commands alone.
 bool IsRedisMemoryError(const Status& status);
 /// Sets `charge` to `bytes`. An error that names the limit if they exceed kRedisMemoryBytesMax or its account's room.

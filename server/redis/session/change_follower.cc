@@ -18,7 +18,7 @@
 namespace orrery {
 namespace {
 
-constexpr TunableDuration kFollowerPatience("timeout.redis.feed", seconds(2), milliseconds(20));
+constexpr TunableDuration kChangeFollowerTimeout("timeout.redis.feed", seconds(2), milliseconds(20));
 constexpr Duration kTimeSampleInterval = milliseconds(500);
 constexpr Duration kEventReminderInterval = seconds(2);
 constexpr Duration kCacheExpiryTick = milliseconds(50);
@@ -42,7 +42,7 @@ bool RedisChangeFollower::needs_feed() const {
 
 Result<RedisChangeFollower::TimeSample> RedisChangeFollower::SampleTime() {
   const Instant asked = runtime_.clock.Now();
-  RedisTransaction transaction(service_.storage(), Deadline::After(asked, kFollowerPatience.Get()));
+  RedisTransaction transaction(service_.storage(), Deadline::After(asked, kChangeFollowerTimeout.Get()));
   const Result<Timestamp> taken = transaction.Start();
   transaction.Release();
   ORRERY_RETURN_IF_ERROR(taken.status());
@@ -131,7 +131,8 @@ void RedisChangeFollower::Run() {
 }
 
 Status RedisChangeFollower::ReadFeed() {
-  const Result<RedisChangeBatch> batch = feed_->Next(Deadline::After(runtime_.clock.Now(), kFollowerPatience.Get()));
+  const Result<RedisChangeBatch> batch =
+      feed_->Next(Deadline::After(runtime_.clock.Now(), kChangeFollowerTimeout.Get()));
   if (batch.code() == StatusCode::kCompacted || batch.code() == StatusCode::kInvalidArgument) {
     ORRERY_LOG(runtime_.log, LogLevel::kWarn, "redis", "disconnecting the subscribers to keyspace notifications: {}",
                batch.status().ToString());
@@ -201,7 +202,8 @@ void RedisChangeFollower::Track(uint64_t client, std::span<const Bytes> places) 
     }
     if (lookups.empty()) return;
     const Instant asked = runtime_.clock.Now();
-    RedisTransaction transaction(service_.storage(), Deadline::After(asked, kFollowerPatience.Get()), shared_.memory);
+    RedisTransaction transaction(service_.storage(), Deadline::After(asked, kChangeFollowerTimeout.Get()),
+                                 shared_.memory);
     const auto records = transaction.FindAll(unknown, RedisTransaction::Need::kHeads);
     const Timestamp read_at = records.ok() ? transaction.Start().value() : Timestamp();
     transaction.Release();

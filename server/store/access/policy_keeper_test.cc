@@ -16,8 +16,8 @@ namespace orrery {
 namespace {
 
 /// Sends a newer revision in each answer, and holds the first answer back.
-struct SlowDriverNode final : Node {
-  explicit SlowDriverNode(Runtime& runtime) : transport(RpcEnvironment::Of(runtime)), server(transport) {
+struct SlowPdNode final : Node {
+  explicit SlowPdNode(Runtime& runtime) : transport(RpcEnvironment::Of(runtime)), server(transport) {
     server.Register(AccessMethod::kRead, "read", [this, &runtime](const RpcContext&, ByteView) {
       accesspb::FetchResponse response;
       response.mutable_snapshot()->mutable_policy()->set_revision(++asked);
@@ -55,11 +55,11 @@ struct KeeperNode final : Node {
 
 TEST_CASE("Policy keeper: an answer that was overtaken does not bring an older policy back") {
   sim::World world({.choices = {.buggify_active = 0}});
-  world.AddNode(NodeId(1), [](Runtime& r) { return std::make_unique<SlowDriverNode>(r); }, {.has_engine = false});
+  world.AddNode(NodeId(1), [](Runtime& r) { return std::make_unique<SlowPdNode>(r); }, {.has_engine = false});
   world.AddNode(NodeId(2), [](Runtime& r) { return std::make_unique<KeeperNode>(r); }, {.has_engine = false});
   world.BootAll();
   world.RunFor(milliseconds(600));
-  REQUIRE(static_cast<SlowDriverNode*>(world.NodeOf(NodeId(1)))->answered == 2);
+  REQUIRE(static_cast<SlowPdNode*>(world.NodeOf(NodeId(1)))->answered == 2);
   CHECK(static_cast<KeeperNode*>(world.NodeOf(NodeId(2)))->keeper.users()->snapshot().policy().revision() == 2);
 }
 

@@ -34,7 +34,7 @@ Status CutFailed(std::string_view why) {
 }
 
 /// Clients resolve the locks of one keyspace at a time.
-Status TellLocks(const std::vector<LockedRow>& locks, backuppb::ExportResponse& response) {
+Status ReportLocks(const std::vector<LockedRow>& locks, backuppb::ExportResponse& response) {
   if (locks.empty()) return Status::Ok();
   ORRERY_ASSIGN_OR_RETURN(const RowKeyParts first, ParseRowKey(locks.front().row_key));
   const TxnKeys keys(first.keyspace);
@@ -71,7 +71,7 @@ Status BackupService::Export(const backuppb::ExportRequest& request, Deadline de
   if (!page.locks.empty()) ORRERY_PROBE(parts_.runtime.probes, "server.backup.met_lock");
   response.set_rows(std::move(page.rows));
   response.set_next(std::move(page.next));
-  return TellLocks(page.locks, response);
+  return ReportLocks(page.locks, response);
 }
 
 Status BackupService::ExportRaw(const backuppb::ExportRequest& request, Deadline deadline,

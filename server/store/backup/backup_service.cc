@@ -17,7 +17,7 @@ namespace {
 constexpr size_t kBackupRequestsMax = 64;
 /// Pins and fences carry no rows, and come for all regions at once.
 constexpr size_t kRegionRequestsMax = 4096;
-constexpr TunableDuration kBackupPatienceMax("timeout.server.backup.request", minutes(2), milliseconds(2));
+constexpr TunableDuration kBackupRequestTimeoutMax("timeout.server.backup.request", minutes(2), milliseconds(2));
 
 }  // namespace
 
@@ -55,7 +55,7 @@ void BackupService::Serve(const CallContext& call, const Request& request, Reply
     Reply<Response> reply;
   };
   const Deadline deadline =
-      call.deadline.Earlier(Deadline::After(parts_.runtime.clock.Now(), kBackupPatienceMax.Get()));
+      call.deadline.Earlier(Deadline::After(parts_.runtime.clock.Now(), kBackupRequestTimeoutMax.Get()));
   auto work = std::make_shared<Work>(Work{.request = request, .reply = std::move(reply)});
   constexpr bool kCarriesNoRows =
       std::is_same_v<Request, backuppb::PinRequest> || std::is_same_v<Request, backuppb::FenceRequest>;

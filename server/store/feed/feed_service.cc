@@ -33,14 +33,14 @@ constexpr int kFeedQuestionsMax = 4096;
 constexpr size_t kFeedReadBytesMax = size_t{16} << 20;
 constexpr size_t kChangeIndexBytesMax = size_t{16} << 20;
 constexpr size_t kMemoryPerIndexByte = 32;
-constexpr TunableDuration kFeedPatienceMax("timeout.server.feed.request", seconds(5), milliseconds(2));
+constexpr TunableDuration kFeedRequestTimeoutMax("timeout.server.feed.request", seconds(5), milliseconds(2));
 constexpr TunableDuration kIndexSweepInterval("timeout.server.feed.index_sweep", seconds(10), milliseconds(50));
 /// A lock that holds a feed back for longer is pushed.
 constexpr TunableDuration kOverdueAfter("timeout.server.feed.lock_overdue", seconds(1), milliseconds(1));
 /// An index keeps commits for so long, for feeds that are a little behind another.
 constexpr TunableDuration kHintsKept("timeout.server.feed.hints", seconds(10), milliseconds(1));
 /// The requests of one round share a timestamp. It also tells the age of locks, so it must be recent.
-constexpr Duration kFeedTimestampLife = milliseconds(50);
+constexpr Duration kFeedTimestampTtl = milliseconds(50);
 
 Timestamp TimestampBefore(Timestamp now, Duration by) {
   const auto ms = static_cast<uint64_t>(by / milliseconds(1));
@@ -399,7 +399,7 @@ void FeedService::Changes(const CallContext& call, const feedpb::ChangesRequest&
       limit == 0 ? kChangeIndexBytesMax : std::min(kChangeIndexBytesMax, limit / kMemoryPerIndexByte);
   // Half of the caller's time, so that what is known by then still reaches it.
   const Instant now = parts_.runtime.clock.Now();
-  const Instant latest = call.deadline.Earlier(Deadline::After(now, 2 * kFeedPatienceMax.Get())).at();
+  const Instant latest = call.deadline.Earlier(Deadline::After(now, 2 * kFeedRequestTimeoutMax.Get())).at();
   const Deadline deadline = Deadline::After(now, (latest - now) / 2);
   auto work = std::make_shared<Work>(Work{.request = request, .reply = std::move(reply)});
   const auto serve = [this, deadline, work] { work->reply(Pull(*this, work->request, deadline).Run()); };
@@ -411,7 +411,7 @@ void FeedService::Changes(const CallContext& call, const feedpb::ChangesRequest&
 
 Result<Timestamp> FeedService::TakeTimestamp(Timestamp wanted, Deadline deadline) {
   const Instant now = parts_.runtime.clock.Now();
-  if (wanted <= taken_ && now < taken_at_ + kFeedTimestampLife) return taken_;
+  if (wanted <= taken_ && now < taken_at_ + kFeedTimestampTtl) return taken_;
   ORRERY_ASSIGN_OR_RETURN(const Timestamp taken, parts_.leaders.TakeTimestamp(deadline));
   taken_ = std::max(taken_, taken);
   taken_at_ = std::max(taken_at_, now);

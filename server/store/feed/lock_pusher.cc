@@ -13,7 +13,7 @@ namespace {
 constexpr size_t kPushesMax = 32;
 constexpr size_t kPushedRememberedMax = 1024;
 constexpr size_t kRemovalsPerPushMax = 64;
-constexpr TunableDuration kPushPatience("timeout.server.feed.lock_push", seconds(5), milliseconds(1));
+constexpr TunableDuration kLockPushTimeout("timeout.server.feed.lock_push", seconds(5), milliseconds(1));
 
 }  // namespace
 
@@ -47,7 +47,7 @@ void LockPusher::Push(const std::vector<txn::BlockingLock>& locks, Timestamp now
 
 bool LockPusher::Clear(Keyspace keyspace, const std::vector<kvrpcpb::LockInfo>& locks, Timestamp now) {
   ORRERY_PROBE(runtime_.probes, "server.feed.lock_pushed");
-  const Deadline deadline = Deadline::After(runtime_.clock.Now(), kPushPatience.Get());
+  const Deadline deadline = Deadline::After(runtime_.clock.Now(), kLockPushTimeout.Get());
   std::optional<LockResolver> resolver;  // Outlives the fibers that use it.
   TaskGroup removals(runtime_.domain, {"feed: removals", ++pushes_}, kRemovalsPerPushMax);
   KnownLocks outcome;

@@ -10,7 +10,7 @@
 namespace orrery {
 namespace {
 
-constexpr TunableDuration kTermsPatience("timeout.server.feed.terms", milliseconds(200), milliseconds(1));
+constexpr TunableDuration kTermsTimeout("timeout.server.feed.terms", milliseconds(200), milliseconds(1));
 constexpr TunableDuration kSilentStorePause("timeout.server.feed.silent_store", seconds(3), milliseconds(10));
 
 struct TermsQuestion {
@@ -48,7 +48,7 @@ std::vector<std::vector<StoreId>> QuietConfirmation::Confirm(const std::vector<R
   for (auto& [store, question] : questions) {
     question.call = Caller(runtime_, rpc_)
                         .Start(store, {StoreMethod::kConfirmTerms, question.request.SerializeAsString()},
-                               deadline.Earlier(Deadline::After(now, kTermsPatience.Get())));
+                               deadline.Earlier(Deadline::After(now, kTermsTimeout.Get())));
   }
   for (auto& [store, question] : questions) {
     const RpcReply reply = question.call.Get();

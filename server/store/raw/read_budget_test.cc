@@ -14,12 +14,12 @@ constexpr size_t kTestBudgetBytes = 3200;
 
 /// Reads that grow by 100 bytes a millisecond.
 struct BudgetedReads {
-  void Run(size_t count, size_t bytes, Duration patience = hours(1)) {
+  void Run(size_t count, size_t bytes, Duration timeout = hours(1)) {
     std::vector<Task> reads;
     reads.reserve(count);
     for (size_t i = 0; i < count; ++i) {
-      reads.push_back(loop.domain.Spawn({"read", i}, [this, bytes, patience] {
-        const Status status = Read(bytes, Deadline::After(loop.now, patience));
+      reads.push_back(loop.domain.Spawn({"read", i}, [this, bytes, timeout] {
+        const Status status = Read(bytes, Deadline::After(loop.now, timeout));
         done += status.ok() ? 1 : 0;
         busy += status.code() == StatusCode::kBusy ? 1 : 0;
       }));

@@ -35,13 +35,13 @@ Status ListAclCategories(RedisCall& call) {
   return Status::Ok();
 }
 
-Status TellOwnUser(RedisCall& call) {
+Status ReplyOwnUser(RedisCall& call) {
   return call.ReplyBulk(RedisUserName(call.choices));
 }
 
 constexpr RedisSubcommand kAclSubcommands[] = {
     {"CAT", -2, ListAclCategories, "[category]", "Lists the categories, or the commands of one."},
-    {"WHOAMI", 2, TellOwnUser, "", "Returns the user of this connection."},
+    {"WHOAMI", 2, ReplyOwnUser, "", "Returns the user of this connection."},
 };
 
 }  // namespace

@@ -50,7 +50,7 @@ size_t TargetIn(const RedisCommand& command, std::span<const Bytes> words) {
   return target;
 }
 
-Status TellKeys(RedisCall& call) {
+Status ReplyCommandKeys(RedisCall& call) {
   const RedisCommand* command = call.size() > 2 ? call.shared.commands.Find(ToLower(call[2])) : nullptr;
   if (command == nullptr) return RedisError("ERR Invalid command specified");
   if (!command->TakesWords(call.size() - 2)) return RedisError("ERR Invalid number of arguments specified for command");
@@ -107,7 +107,7 @@ Status RunRedisCommand(RedisCall& call) {
   } else if (IsWord(call[1], "DOCS")) {
     DocumentCommands(call);
   } else if (IsWord(call[1], "GETKEYS")) {
-    return TellKeys(call);
+    return ReplyCommandKeys(call);
   } else {
     return RedisBadSubcommand(call);
   }

@@ -217,10 +217,10 @@ Status Role(RedisCall& call) {
 /// A write is durable, and every store serves it, once it is acknowledged. So each other store that is up counts.
 Status AwaitReplicas(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const int64_t wanted, RequireInteger(call[1]));
-  ORRERY_ASSIGN_OR_RETURN(const Duration patience, ParseTimeoutMs(call[2]));
+  ORRERY_ASSIGN_OR_RETURN(const Duration timeout, ParseTimeoutMs(call[2]));
   const int64_t others = std::max<int64_t>(std::ranges::count(SurveyStores(call), true, &RedisStore::up) - 1, 0);
   call.reply.Integer(others);
-  if (others < wanted) call.waits = patience;
+  if (others < wanted) call.waits = timeout;
   return Status::Ok();
 }
 

@@ -58,7 +58,7 @@ Status PersistFields(RedisCall& call) {
 }
 
 /// HTTL, HPTTL, HEXPIRETIME and HPEXPIRETIME. Seconds are rounded up.
-Status TellFieldExpiries(RedisCall& call) {
+Status ReplyFieldExpiries(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(RedisHash hash, RedisHash::Find(call));
   const RedisMoment moment = RedisMoment::OfCommand(call.command.name);
   return AnswerForFields(call, hash, 2, [&](const Bytes&, RedisHash::Field& field) -> Result<int64_t> {
@@ -76,13 +76,13 @@ constexpr uint32_t kReadsFields = kRedisReads | kRedisRecords;
 constexpr RedisCommand kFieldExpiryCommands[] = {
     {"hexpire", -6, kChangesFields, ExpireFields, 1, 1, 1},
     {"hexpireat", -6, kChangesFields, ExpireFields, 1, 1, 1},
-    {"hexpiretime", -5, kReadsFields, TellFieldExpiries, 1, 1, 1},
+    {"hexpiretime", -5, kReadsFields, ReplyFieldExpiries, 1, 1, 1},
     {"hpersist", -5, kChangesFields, PersistFields, 1, 1, 1},
     {"hpexpire", -6, kChangesFields, ExpireFields, 1, 1, 1},
     {"hpexpireat", -6, kChangesFields, ExpireFields, 1, 1, 1},
-    {"hpexpiretime", -5, kReadsFields, TellFieldExpiries, 1, 1, 1},
-    {"hpttl", -5, kReadsFields, TellFieldExpiries, 1, 1, 1},
-    {"httl", -5, kReadsFields, TellFieldExpiries, 1, 1, 1},
+    {"hpexpiretime", -5, kReadsFields, ReplyFieldExpiries, 1, 1, 1},
+    {"hpttl", -5, kReadsFields, ReplyFieldExpiries, 1, 1, 1},
+    {"httl", -5, kReadsFields, ReplyFieldExpiries, 1, 1, 1},
 };
 
 }  // namespace

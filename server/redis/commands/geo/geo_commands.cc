@@ -59,7 +59,7 @@ Status TellPlaces(RedisCall& call) {
   return Status::Ok();
 }
 
-Status TellDistance(RedisCall& call) {
+Status ReplyDistance(RedisCall& call) {
   if (call.size() > 5) return RedisSyntaxError();
   ORRERY_ASSIGN_OR_RETURN(const double unit, call.size() == 5 ? ParseGeoUnit(call[4]) : 1.0);
   ORRERY_ASSIGN_OR_RETURN(std::optional<RedisSortedSet> set, RedisSortedSet::Find(call, 1));
@@ -72,7 +72,7 @@ Status TellDistance(RedisCall& call) {
 
 constexpr RedisCommand kGeoCommands[] = {
     {"geoadd", -5, kRedisWrites | kRedisPushes | kRedisRecords, AddPlaces, 1, 1, 1},
-    {"geodist", -4, kRedisReads | kRedisRecords | kRedisMembers, TellDistance, 1, 1, 1},
+    {"geodist", -4, kRedisReads | kRedisRecords | kRedisMembers, ReplyDistance, 1, 1, 1},
     {"geohash", -2, kRedisReads | kRedisRecords | kRedisMembers, TellPlaces, 1, 1, 1},
     {"geopos", -2, kRedisReads | kRedisRecords | kRedisMembers, TellPlaces, 1, 1, 1},
 };

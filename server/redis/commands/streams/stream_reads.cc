@@ -22,7 +22,7 @@ Result<RedisStreamRead> ParseStreamRead(const RedisCall& call) {
       ORRERY_ASSIGN_OR_RETURN(const int64_t count, RequireInteger(call[++at]));
       read.count = count > 0 ? static_cast<uint32_t>(std::min<int64_t>(count, UINT32_MAX)) : UINT32_MAX;
     } else if (following > 0 && IsWord(call[at], "BLOCK")) {
-      ORRERY_ASSIGN_OR_RETURN(read.patience, ParseTimeoutMs(call[++at]));
+      ORRERY_ASSIGN_OR_RETURN(read.block_timeout, ParseTimeoutMs(call[++at]));
     } else if (following > 0 && IsWord(call[at], "STREAMS")) {
       if (following % 2 != 0) {
         return RedisError("ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.");
@@ -70,7 +70,7 @@ Status RedisReplyItems::MoveTo(RespWriter& reply, bool as_map) {
 Status FinishStreamRead(RedisCall& call, const RedisStreamRead& read, RedisReplyItems& streams) {
   if (streams.count() > 0) return streams.MoveTo(call.reply, call.reply.protocol() == 3);
   call.reply.NullArray();
-  call.waits = read.patience;
+  call.waits = read.block_timeout;
   return Status::Ok();
 }
 

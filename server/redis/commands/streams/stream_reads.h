@@ -11,11 +11,11 @@ namespace orrery {
 
 /// The parsed options of XREAD or XREADGROUP.
 struct RedisStreamRead {
-  uint32_t count = UINT32_MAX;       ///< Of entries from each stream.
-  std::optional<Duration> patience;  ///< nullopt: does not block.
-  size_t keys = 0;                   ///< The word that is the first key.
-  size_t key_count = 0;              ///< As many IDs follow the keys.
-  size_t group = 0;                  ///< Of XREADGROUP: the word that names the group. The consumer follows it.
+  uint32_t count = UINT32_MAX;            ///< Of entries from each stream.
+  std::optional<Duration> block_timeout;  ///< nullopt: does not block.
+  size_t keys = 0;                        ///< The word that is the first key.
+  size_t key_count = 0;                   ///< As many IDs follow the keys.
+  size_t group = 0;                       ///< Of XREADGROUP: the word that names the group. The consumer follows it.
   bool no_ack = false;
 };
 /// kInvalidArgument with Redis' error text.
