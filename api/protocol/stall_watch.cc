@@ -28,7 +28,7 @@ class StallWatch::GuardedStream final : public Stream {
     if (empty_at_ == now || !got.ok() || *got == 0) return got;
     ORRERY_PROBE(watch_.runtime_.probes, "server.stall.input_dropped");
     below_->Close();
-    return Status(StatusCode::kClosed, "input from " + PeerName() + " may have waited while the process stood still");
+    return Status(StatusCode::kClosed, "input from " + PeerName() + " may have waited while the process was paused");
   }
   Status WriteAll(ByteView data, Deadline deadline) override { return below_->WriteAll(data, deadline); }
   Status FinishWriting() override { return below_->FinishWriting(); }
@@ -103,7 +103,7 @@ void StallWatch::CheckForPauseAt(Instant now) {
   if (pause <= tolerated) return;
   ORRERY_PROBE(runtime_.probes, "server.stall.paused");
   ORRERY_LOG(runtime_.log, LogLevel::kWarn, "node",
-             "the process stood still for up to {} ms: waiting requests are dropped", pause / milliseconds(1));
+             "the process was paused for up to {} ms: waiting requests are dropped", pause / milliseconds(1));
   EndStall();
 }
 

@@ -146,11 +146,12 @@ Status BackUpCluster(Session& session, backup::Cluster& cluster, const BackupArg
 void PrintBackupMetrics(const std::map<std::string, uint64_t>& newest_ms, const std::vector<backup::History>& histories,
                         const std::string& location) {
   MetricsText text;
-  text.Gauge("orrery_backup_newest_timestamp_seconds", "The moment that the newest finished backup holds.");
+  text.Gauge("orrery_backup_newest_timestamp_seconds", "The time of the data in the newest finished backup.");
   for (const auto& [subject, ms] : newest_ms) text.Add(ms / 1000, {{"location", location}, {"of", subject}});
   if (newest_ms.empty()) text.Add(0, {{"location", location}});
   if (!histories.empty())
-    text.Gauge("orrery_backup_restorable_timestamp_seconds", "The latest moment that stored changes restore.");
+    text.Gauge("orrery_backup_restorable_timestamp_seconds",
+               "The latest time that can be restored from the stored changes.");
   // Earlier histories of a subject get no series, which would keep alerts firing.
   std::map<std::string, uint64_t> restorable_ms;
   for (const backup::History& history : histories) {
@@ -243,7 +244,7 @@ Status VerifyOne(Runtime& runtime, Repository& repository, const BackupArguments
   ORRERY_ASSIGN_OR_RETURN(const Manifest manifest, OffLoop(runtime, [&] {
                             return id.empty() ? repository.LoadNewest(one) : repository.LoadFinished(id);
                           }));
-  if (!one.ok()) Print(stderr, "orrery: warning: `orrery restore` will ask: {}\n", EscapeLine(one.message()));
+  if (!one.ok()) Print(stderr, "orrery: warning: `orrery restore` will need --backup: {}\n", EscapeLine(one.message()));
   backup::JobOptions options = arguments.job;
   JobDisplay display(runtime, options);
   ORRERY_RETURN_IF_ERROR(backup::VerifyBackup(runtime, repository, manifest, options).Wrap("backup " + manifest.id));

@@ -119,8 +119,10 @@ void AddEncryptionCommands(CLI::App& app, Action& action) {
   noun->require_subcommand(1);
   noun->footer("Both work while the data is in use. See docs/operate/encryption.md.");
   const auto arguments = std::make_shared<EncryptionArguments>();
-  CLI::App* status = noun->add_subcommand("status", "Print the id of the master key that each place needs");
-  CLI::App* rotate = noun->add_subcommand("rotate", "Put each place under the first of the given master keys");
+  CLI::App* status =
+      noun->add_subcommand("status", "Print the id of the master key that each directory or location needs");
+  CLI::App* rotate =
+      noun->add_subcommand("rotate", "Switch each directory or location to the first of the given master keys");
   for (CLI::App* command : {status, rotate}) {
     command->add_option("places", arguments->places, "Data directories and backup locations")->required();
   }

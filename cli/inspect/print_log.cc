@@ -96,7 +96,7 @@ struct PdRecordText {
     return "cluster version " + std::to_string(record.version);
   }
   std::string operator()(const Timeline& timeline) const {
-    return fmt::format("timeline, in era {:016x}", timeline.eras.empty() ? 0 : timeline.eras.back().id);
+    return fmt::format("timeline, with PD leadership id {:016x}", timeline.eras.empty() ? 0 : timeline.eras.back().id);
   }
   std::string operator()(const KeyspaceLife& life) const {
     const bool is_deleted = life.deleted != Timestamp();

@@ -116,7 +116,8 @@ Result<Interval> DecodeInterval(ByteView bytes) {
   if (version == kEraIntervalVersion) is_in_range &= DecodeEraFields(in, interval);
   ORRERY_RETURN_IF_ERROR(in.Finish("the interval"));
   if (is_in_range) return interval;
-  return Status(StatusCode::kCorruption, "the interval has an era, a keyspace or a chunk's size out of range");
+  return Status(StatusCode::kCorruption,
+                "the interval has a PD leadership id, a keyspace or a chunk size that is out of range");
 }
 
 void AppendFeedEvent(const FeedEvent& event, Bytes& block) {

@@ -50,7 +50,8 @@ Result<Segment> Summarize(const KeySpan& range, ByteView rows) {
   ByteView last;
   while (const std::optional<BackupRow> row = reader.Next()) {
     if (!row->value || !range.Contains(row->key) || (segment.rows > 0 && row->key <= last)) {
-      return Status(StatusCode::kCorruption, "the row of key " + Printable(row->key) + " is out of place");
+      return Status(StatusCode::kCorruption,
+                    "the row of key " + Printable(row->key) + " has no value, is out of order or is outside its range");
     }
     last = row->key;
     ++segment.rows;

@@ -110,8 +110,8 @@ Result<RawCut> TakeRawCut(Cluster& cluster, const std::vector<KeySpan>& ranges, 
     if (status.code() != StatusCode::kConflict && !IsRetryable(status.code())) return status;
     ORRERY_PROBE(runtime.probes, "backup.cut_retried");
     return NextTry::Later(
-        {StatusCode::kTimeout, fmt::format("found no moment at which all raw regions were pinned ({}); "
-                                           "`--raw per-key` needs none",
+        {StatusCode::kTimeout, fmt::format("the raw regions could not all be pinned at the same time ({}); "
+                                           "`--raw per-key` does not need that",
                                            status.message())});
   }));
   return *std::move(cut);

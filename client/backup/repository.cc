@@ -116,7 +116,7 @@ Result<Manifest> Repository::LoadNewest(Status& one_history) {
     if (!other.ok()) {
       return other.status().Wrap(
           fmt::format("cannot tell whether {} is of the same data as the newest backup; "
-                      "--backup {} does not ask",
+                      "--backup {} skips this check",
                       name->id, newest.id));
     }
     if (other->Subject() != newest.Subject()) {

@@ -90,11 +90,11 @@ Result<BaseBackup> History::BaseFor(Timestamp to, const std::string& only) const
   std::string why = "no changes follow " + (only.empty() ? "its backups" : "backup " + Printable(only)) +
                     ": see `orrery backup follow`";
   if (later != spans.end() && later != spans.begin()) {
-    why = fmt::format("it lies in a gap, {}; the nearest moments are {} and {}", CauseOfGap(to, incomplete),
+    why = fmt::format("it lies in a gap, {}; the nearest restorable times are {} and {}", CauseOfGap(to, incomplete),
                       MomentText(later[-1].last), MomentText(later->first));
   } else if (!spans.empty()) {
-    why = later == spans.end() ? "the latest moment is " + MomentText(spans.back().last)
-                               : "the earliest moment is " + MomentText(later->first);
+    why = later == spans.end() ? "the latest restorable time is " + MomentText(spans.back().last)
+                               : "the earliest restorable time is " + MomentText(later->first);
   }
   return Status(StatusCode::kNotFound, fmt::format("{} cannot be restored to {}: {}", subject, MomentText(to), why));
 }

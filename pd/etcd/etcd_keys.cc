@@ -88,7 +88,7 @@ class EtcdKeysRequest {
 
   Result<std::vector<const EtcdEntry*>> Scan(EtcdRange range, int64_t revision) const {
     if (draft_.scanned() - scanned_before_ < kEtcdScannedKeysMax) return draft_.Scan(range, revision);
-    return Status(StatusCode::kNoSpace, "the request would look at more than 250,000 keys");
+    return Status(StatusCode::kNoSpace, "the request would examine more than 250,000 keys");
   }
 
   Result<bool> Holds(const etcdserverpb::Compare& compare) const {

@@ -487,7 +487,7 @@ TEST_CASE("etcd: a request that would look at too many keys is refused, and chan
   for (const std::string entry : {"success { request_range { key: 'k' range_end: 'l' count_only: true } } ",
                                   "compare { key: 'k' range_end: 'l' target: VERSION version: 1 } "}) {
     const int64_t revision = fixture.state.head().revision;
-    CHECK(fixture.Ask(transaction(entry, 101)) == "the request would look at more than 250,000 keys");
+    CHECK(fixture.Ask(transaction(entry, 101)) == "the request would examine more than 250,000 keys");
     CHECK(fixture.state.head().revision == revision);
     CHECK(fixture.Ask(transaction(entry, 100)).find("succeeded: true") != std::string::npos);
   }

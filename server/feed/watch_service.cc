@@ -197,7 +197,7 @@ class WatchService::Handler final : public FiberStream<watchpb::WatchRequest> {
     sending_since_.reset();
     if (!has_given_way_) return Status::Ok();
     return {StatusCode::kBusy,
-            "the client had stopped reading, and other feeds needed the room; resume from the last cursor"};
+            "the client had stopped reading, and other feeds needed the memory; resume from the last cursor"};
   }
 
   WatchService& service_;

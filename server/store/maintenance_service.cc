@@ -57,9 +57,8 @@ void MaintenanceService::Compact() {
   result.set_bytes_after(EngineBytes());
   if (status.code() == StatusCode::kCancelled) {
     result.set_failure(
-        "stopped, because the disk has no room for the new files; the space of deleted data is also reclaimed without "
-        "this "
-        "command");
+        "stopped, because the disk has too little free space for the new files; the space of deleted data is also "
+        "reclaimed without this command");
   } else if (!status.ok()) {
     result.set_failure(status.ToString());
   }

@@ -57,7 +57,7 @@ class ForwardedCall final : public GrpcServerCall {
     bytes_ += message.ByteSizeLong();
     if (bytes_ <= kRpcPayloadBytesMax / 2) return response_.add_messages(message.SerializeAsString());
     response_.clear_messages();
-    Finish(GrpcCode::kUnavailable, "the response is too large to be forwarded: ask for less");
+    Finish(GrpcCode::kUnavailable, "the response is too large to be forwarded: request less data");
   }
   void Finish(GrpcCode code, std::string_view message) override {
     if (std::exchange(is_over_, true)) return;

@@ -124,7 +124,7 @@ Status SegmentFiles::Read(const Extent& extent, Bytes& out, uint64_t settled) {
   const size_t before = out.size();
   out.resize(before + extent.bytes);
   ORRERY_ASSIGN_OR_RETURN(const size_t read, file_->ReadAt(extent.at.offset, std::span(out).subspan(before)));
-  return read == extent.bytes ? Status::Ok() : damaged(" is cut short");
+  return read == extent.bytes ? Status::Ok() : damaged(" is truncated");
 }
 
 }  // namespace orrery::journal

@@ -153,7 +153,7 @@ Status Reader::CheckEnd() const {
   if (next_sequence_ >= needed) return Status::Ok();
   return Damaged(end_,
                  fmt::format("the journal ends before group {}, but was synced up to group {}; a file is damaged, "
-                             "cut short or missing",
+                             "truncated or missing",
                              next_sequence_, needed - 1));
 }
 
@@ -167,7 +167,7 @@ Status Reader::CheckManifestLength() const {
   if (std::tuple(manifest.name.size(), manifest.name, intact) >= std::tuple(name.size(), name, needed.bytes)) {
     return Status::Ok();
   }
-  return {StatusCode::kCorruption, fmt::format("{} is cut short: it ends at offset {}, but {} was synced up to {}",
+  return {StatusCode::kCorruption, fmt::format("{} is truncated: it ends at offset {}, but {} was synced up to {}",
                                                manifest.name, intact, name, needed.bytes)};
 }
 

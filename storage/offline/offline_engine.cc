@@ -82,7 +82,7 @@ Result<uint64_t> OfflineEngine::ReadNumber(ByteView key) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, Get(ColumnFamily::kMeta, key));
   const std::string what = "engine record " + std::string(key);
   if (!value) {
-    return Status(StatusCode::kCorruption, what + " is missing: the first write-ahead log (engine/*.log) is cut short");
+    return Status(StatusCode::kCorruption, what + " is missing: the first write-ahead log (engine/*.log) is truncated");
   }
   Decoder in(*value);
   const uint64_t number = in.Fixed64();

@@ -26,7 +26,7 @@ class NoReplay final : public rocksdb::WalFilter {
 Status OpenFailure(const rocksdb::Status& status) {
   constexpr std::string_view kLogHint = "log number: ";
   const Status failure = ReadFailure(status);
-  if (status.IsInvalidArgument()) return failure.Wrap(fmt::format("{}/MANIFEST-* is cut short", kEngineFolder));
+  if (status.IsInvalidArgument()) return failure.Wrap(fmt::format("{}/MANIFEST-* is truncated", kEngineFolder));
   const size_t hint = failure.message().find(kLogHint);
   if (hint == std::string_view::npos) return failure;
   const std::string_view rest = failure.message().substr(hint + kLogHint.size());

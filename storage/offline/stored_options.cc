@@ -23,7 +23,7 @@ Result<EngineOptions> ReadStoredOptions(const StoredPath& directory) {
   const rocksdb::Status loaded =
       rocksdb::LoadLatestOptions(parsing, directory.Below(kEngineFolder).path, &db, &families);
   ORRERY_RETURN_IF_ERROR(ReadFailure(loaded).Wrap(what));
-  if (families.size() != kColumnFamilyCount) return Status(StatusCode::kCorruption, what + ": it is cut short");
+  if (families.size() != kColumnFamilyCount) return Status(StatusCode::kCorruption, what + ": it is truncated");
   const rocksdb::ColumnFamilyOptions& data = families[static_cast<size_t>(ColumnFamily::kData)].options;
   EngineOptions options;
   options.write_buffer_bytes = data.write_buffer_size;

@@ -30,7 +30,7 @@ Result<Bytes> ReadExactly(File& file, uint64_t offset, uint64_t bytes) {
   Bytes content(bytes, '\0');
   ORRERY_ASSIGN_OR_RETURN(const size_t read, file.ReadAt(offset, content));
   if (read == bytes) return content;
-  return Status(StatusCode::kCorruption, "the file is cut short at offset " + std::to_string(offset + read));
+  return Status(StatusCode::kCorruption, "the file is truncated at offset " + std::to_string(offset + read));
 }
 
 /// It has no checksum, but little freedom.

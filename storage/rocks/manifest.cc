@@ -177,14 +177,14 @@ Status CheckKnowsOldestLog(Disk& disk, const std::string& folder, const std::str
     }
   }
   if (!oldest || *oldest < next_file) return Status::Ok();
-  return Status(StatusCode::kCorruption, name + " is cut short, or a write-ahead log is missing: it ends before log " +
+  return Status(StatusCode::kCorruption, name + " is truncated, or a write-ahead log is missing: it ends before log " +
                                              std::to_string(*oldest) + ", the oldest there is, was created");
 }
 
 Status CheckTornEndIsUnsynced(const std::string& folder, const ManifestSummary& manifest, SyncedSizes::File synced) {
   if (!manifest.torn_at || *manifest.torn_at >= synced.bytes) return Status::Ok();
   if (manifest.name != fmt::format("{}/MANIFEST-{:06}", folder, synced.number)) return Status::Ok();
-  return {StatusCode::kCorruption, fmt::format("{}: damaged or cut short at offset {}, but it was synced up to {}",
+  return {StatusCode::kCorruption, fmt::format("{}: damaged or truncated at offset {}, but it was synced up to {}",
                                                manifest.name, *manifest.torn_at, synced.bytes)};
 }
 

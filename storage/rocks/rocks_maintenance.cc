@@ -337,8 +337,9 @@ Status RocksEngine::Compact(FunctionRef<bool(uint64_t)> has_room) {
       rocksdb::Status status;
       core_->InJob(Lane::kCompaction, [&] { status = CompactBetween(*core_, family, first, last); });
       if (core_->compaction_guard->IsStop(status)) {
-        return status.IsCorruption() ? core_->NoteIfDamaged(FromRocks(status))
-                                     : Status(StatusCode::kCancelled, "the compaction lacked room");
+        return status.IsCorruption()
+                   ? core_->NoteIfDamaged(FromRocks(status))
+                   : Status(StatusCode::kCancelled, "the disk has too little free space for the compaction");
       }
       if (status.IsTryAgain()) {  // Writes are stalled.
         core_->runtime.scheduler.SleepFor(milliseconds(100));

@@ -73,7 +73,7 @@ class Damage(Cluster):
         self.refuses(".jnl is damaged at offset 0")
         for file in self.files(3, "engine/*.jnl"):
             os.unlink(file)
-        self.refuses(".jnl is damaged", "cut short or missing")
+        self.refuses(".jnl is damaged", "truncated or missing")
 
     def refuses_damaged_properties(self):
         """Their names come out of order, for which RocksDB blames the manifest."""

@@ -233,8 +233,8 @@ class Restoring(FeedCase):
         self.await_stored(cluster)
         self.assertEqual([len(backup["restorable"]) for backup in self.listed()], [1, 1])
         self.refused(cluster, ABSENT, "it lies in a gap", "restore", self.location, "--to", states.pop("lost")[0])
-        self.refused(cluster, ABSENT, "the earliest moment is", "restore", self.location, "--to", "1 hour ago")
-        self.refused(cluster, ABSENT, "the latest moment is", "restore", self.location, "--to", "2200-01-01 00:00 UTC")
+        self.refused(cluster, ABSENT, "the earliest restorable time is", "restore", self.location, "--to", "1 hour ago")
+        self.refused(cluster, ABSENT, "the latest restorable time is", "restore", self.location, "--to", "2200-01-01 00:00 UTC")
         for name, (moment, state) in states.items():
             self.assertEqual(self.restored(cluster, moment, name), state)
         self.assertEqual(self.local("verify", "--all").output.count("intact"), 4)

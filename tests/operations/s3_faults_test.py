@@ -47,7 +47,7 @@ class Retries(MockCase):
         cuts = [hang_up(HALF_AN_ANSWER), hang_up(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\ncon\r\n"),
                 hang_up(b"HTTP/1.1 200 OK\r\n\r\ncon")]
         self.assertEqual(self.call("get x", [OPENED, *cuts, answer(200, b"content")]), "content")
-        self.assertIn("the answer was cut short", self.call("get x", [OPENED, *[answer(200, b"con", length=7)] * 10]))
+        self.assertIn("the response was truncated", self.call("get x", [OPENED, *[answer(200, b"con", length=7)] * 10]))
         self.assertIn("HTTP 206", self.call("get x", [OPENED, answer(206, b"con")]))
 
     def test_a_stalled_transfer_is_abandoned(self):

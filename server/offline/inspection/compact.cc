@@ -45,7 +45,7 @@ Status CompactEngine(Runtime& runtime, const EngineOptions& options) {
       [&](uint64_t bytes) { return runtime.disk.FreeBytes().value_or(UINT64_MAX) >= bytes + kSpareBytes; });
   if (compacted.code() != StatusCode::kCancelled) return compacted;
   return Status(StatusCode::kNoSpace,
-                "the disk has no room for the new files; the compaction stopped, and no data is lost");
+                "the disk has too little free space for the new files; the compaction stopped, and no data is lost");
 }
 
 }  // namespace

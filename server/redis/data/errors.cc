@@ -40,7 +40,7 @@ bool IsRedisMemoryError(const Status& status) {
 
 Status RedisReplyTooLarge(const RespWriter& reply) {
   if (reply.lacks_memory())
-    return RedisMemoryError({StatusCode::kBusy, "no room for its reply in limits.memory_bytes"});
+    return RedisMemoryError({StatusCode::kBusy, "its reply does not fit in limits.memory_bytes"});
   return RedisError("ERR the reply would exceed " + std::to_string(RespWriter::kBytesMax >> 20) +
                     " MiB: request less data");
 }

@@ -435,7 +435,7 @@ void FeedService::SweepIndexes() {
 void FeedService::WriteMetrics(MetricsText& text) const {
   text.Counter("orrery_feed_changes_total", "Changes that this store has sent to change feeds.");
   text.Add(changes_);
-  text.Counter("orrery_feed_questions_total", "Ranges of keys about which change feeds have asked this store.");
+  text.Counter("orrery_feed_questions_total", "Key ranges that change feeds have requested from this store.");
   text.Add(questions_);
   text.Counter("orrery_feed_scans_total", "Pages of change feeds that were read by a scan instead of the index.");
   text.Add(scans_);

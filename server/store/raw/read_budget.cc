@@ -34,7 +34,7 @@ Status ReadBudget::Ticket::Grow(size_t bytes) {
   bytes_ = bytes;
   // Whoever asks for less in the end asks for one value, and must get it.
   if (const Status charged = charge_.Set(bytes > budget_.bytes_max_ + kValueBytesMax ? bytes : 0); !charged.ok()) {
-    return {StatusCode::kTooLarge, std::string(charged.message()) + ": ask for fewer keys at a time"};
+    return {StatusCode::kTooLarge, std::string(charged.message()) + ": request fewer keys at a time"};
   }
   if (exceeds_ || bytes <= reserved_bytes_) return Status::Ok();
   if (budget_.free_.TryAcquire(bytes - reserved_bytes_)) {

@@ -128,9 +128,9 @@ Status TransferError(const Transfer& transfer, CURLcode code) {
   if (code == CURLE_ABORTED_BY_CALLBACK) {
     return Status(StatusCode::kUnknownOutcome, fmt::format("the transfer stalled for {} ms", transfer.stall.count()));
   }
-  return Status(
-      StatusCode::kUnknownOutcome,
-      fmt::format("{} ({})", code == CURLE_PARTIAL_FILE ? "the answer was cut short" : "the connection broke", cause));
+  return Status(StatusCode::kUnknownOutcome,
+                fmt::format("{} ({})",
+                            code == CURLE_PARTIAL_FILE ? "the response was truncated" : "the connection broke", cause));
 }
 
 Result<S3HttpAnswer> AnswerOf(Transfer& transfer, CURLcode code) {
@@ -141,7 +141,7 @@ Result<S3HttpAnswer> AnswerOf(Transfer& transfer, CURLcode code) {
   if (code != CURLE_OK && !transfer.overflowed) return TransferError(transfer, code);
   if (transfer.request.method == "GET" && transfer.Succeeds() && transfer.AnnouncedBytes() < 0 &&
       transfer.Header("transfer-encoding").empty()) {
-    return Status(StatusCode::kUnknownOutcome, "the answer has no length, so it may have been cut short");
+    return Status(StatusCode::kUnknownOutcome, "the response has no length, so it may have been truncated");
   }
   S3HttpAnswer answer{.status = transfer.Info(CURLINFO_RESPONSE_CODE),
                       .body = std::move(transfer.received),
