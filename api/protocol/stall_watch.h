@@ -42,8 +42,8 @@ class StallWatch final : private StreamTransport {
   Result<std::unique_ptr<Stream>> Connect(std::string_view address, Deadline deadline) override;
   /// Checks whether a pause has just ended, and returns the time. The first event after a pause thus detects it.
   Instant CheckForPause();
-  /// Like Look, but also detects a pause within the current event-loop iteration, during which Clock::Now stands still.
-  /// Call it before trusting input.
+  /// Like CheckForPause, but also detects a pause within the current event-loop iteration, during which Clock::Now
+  /// stands still. Call it before trusting input.
   void CheckWithFreshClock();
   void CheckForPauseAt(Instant now);
   void EndStall();

@@ -20,7 +20,7 @@ namespace {
 constexpr TunableDuration kCleanupRound("timeout.cleanup.round", seconds(2), milliseconds(100));
 constexpr TunableDuration kOutlineInterval("timeout.cleanup.outline", seconds(10), milliseconds(100));
 constexpr TunableDuration kAfterCleanupError("timeout.cleanup.after_error", seconds(5), milliseconds(50));
-/// If less than this part of a portion was due, a pause follows that is so many times as long as reading it took.
+/// If less than this part of a batch was due, a pause follows that is so many times as long as reading it took.
 constexpr size_t kPoorYieldPart = 8;
 constexpr int kPausePerReading = 3;
 

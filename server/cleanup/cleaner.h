@@ -39,9 +39,9 @@ class Cleaner {
   void Run();
   void BeginPasses();
   void FinishKeysOfOtherStores();
-  /// One portion of each pass. False if none could go on.
+  /// One batch of each pass. False if none could go on.
   bool ContinuePasses();
-  /// For simulations: asserts that what a portion of the next region will need is noted.
+  /// For simulations: asserts that what a batch of the next region will need is noted.
   void Audit();
   /// False once the pass is over.
   Result<bool> Clean(RegionId region, Pass& pass);

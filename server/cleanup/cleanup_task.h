@@ -13,7 +13,7 @@ namespace orrery {
 
 /// Cleanup logs one warning per this many failures, because single failures are normal while leaders change.
 inline constexpr uint32_t kCleanupFailuresPerWarning = 12;
-/// Between looks at a replica that applies an entry in portions.
+/// The pause between checks of a replica that applies an entry in several steps.
 inline constexpr Duration kCleanupApplyPoll = milliseconds(1);
 
 /// One batch of cleanup work: what a task has read and found in one snapshot of a region.
@@ -57,7 +57,7 @@ class CleanupTask {
   virtual void OnReplica(const KeySpan& /*keys*/) {}
   /// The end of the leading part of `keys` that OnReplica notes whatever it holds. Does not suspend.
   virtual Bytes EndOfBorder(const KeySpan& keys) const { return keys.begin; }
-  /// Reads `span` until the portion is full. Returns where it has stopped: after the span's beginning, and at most at
+  /// Reads `span` until the batch is full. Returns where it has stopped: after the span's beginning, and at most at
   /// its end. Errors of the engine. Suspends.
   virtual Result<Bytes> Read(const KeySpan& span, CleanupBatch& batch) = 0;
   /// Notes a finding whose visit is about to end. What is due by `now_ms` is checked again a while later, because no
