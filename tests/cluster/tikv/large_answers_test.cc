@@ -97,7 +97,7 @@ TEST_CASE("Large answers: asking for one key many times is refused, and splits n
     get.mutable_context()->set_api_version(kvrpcpb::V2);
     for (int i = 0; i < kValues; ++i) get.add_keys(key);
     const auto refused = client.AskStore<kvrpcpb::RawBatchGetResponse>("RawBatchGet", Memcomparable(key), get);
-    CHECK(refused.region_error().message().find("request fewer pairs") != std::string::npos);
+    CHECK(refused.region_error().message().find("ask for fewer pairs") != std::string::npos);
     CHECK(client.Locate(Memcomparable(key)).region().region_epoch().version() == version);
   });
 }
