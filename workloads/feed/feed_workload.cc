@@ -21,6 +21,7 @@ constexpr std::array kFeedWriterMix = {OperationKind::kPut, OperationKind::kPut,
                                        OperationKind::kPut, OperationKind::kPut,   OperationKind::kAdd,
                                        OperationKind::kAdd, OperationKind::kDelete};
 constexpr double kEraseShare = 0.25;
+constexpr uint64_t kShortRequestMs = 5;
 /// A feed needs some rounds before it stops asking about quiet ranges.
 constexpr double kLongFeedShare = 0.4;
 constexpr uint64_t kLongFeedFactor = 5;
@@ -97,6 +98,8 @@ Status FeedWorkload::EraseGeneration(Step& step) {
   kvrpcpb::DeleteRangeRequest request;
   request.set_start_key(keys.begin);
   request.set_end_key(keys.end);
+  // A deletion keeps what each attempt has removed, so it must end however little time its attempts get.
+  request.mutable_context()->set_max_execution_duration_ms(step.boundaries().Number<uint64_t>(0, kShortRequestMs));
   kvrpcpb::DeleteRangeResponse response;
   // Only the first region: what is left may stay.
   Region asked;
