@@ -19,11 +19,17 @@ Subject RegionStateSubject();
 Subject LogRetentionSubject();
 Subject DepartureSubject();
 Subject RecoverySubject();
+Subject AdmissionSubject();
+Subject SpaceLevelSubject();
+Subject SlowStoreSubject();
+Subject LockResolutionSubject();
 
 inline std::vector<Subject> AllSubjects() {
-  return {PlannerSubject(),      PdMembersSubject(), StoreLifecycleSubject(), SafePointSubject(), AccessSubject(),
-          TransactionsSubject(), GarbageSubject(),   RaftMembersSubject(),    MergeSubject(),     RegionStateSubject(),
-          LogRetentionSubject(), DepartureSubject(), RecoverySubject()};
+  return {PlannerSubject(),       PdMembersSubject(),    StoreLifecycleSubject(), SafePointSubject(),
+          AccessSubject(),        TransactionsSubject(), GarbageSubject(),        RaftMembersSubject(),
+          MergeSubject(),         RegionStateSubject(),  LogRetentionSubject(),   DepartureSubject(),
+          RecoverySubject(),      AdmissionSubject(),    SpaceLevelSubject(),     SlowStoreSubject(),
+          LockResolutionSubject()};
 }
 
 }  // namespace orrery::faults::decisions

@@ -10,7 +10,7 @@
 #include "runtime/base/random.h"
 
 /// Tests decisions of node code on generated states, without a cluster (docs/internals/simulator.md, "Adding a
-/// decision"). Nothing here suspends.
+/// decision"). A trial that needs fibers runs them to their end in a BareWorld.
 namespace orrery::faults::decisions {
 
 /// What the trials of one subject have met so far.
