@@ -8,7 +8,7 @@
 namespace orrery {
 
 /// Decides whether a store is much slower than the others, by its fsyncs or by its round trips, which include the delay
-/// of its event loop. Only a minority of the stores can be slow. Pure.
+/// of its event loop. At most half of the stores can be slow. Pure.
 class SlowVerdict {
  public:
   /// A store becomes slow once the time for which it has lagged exceeds the time for which it has kept up by this much.
@@ -20,7 +20,7 @@ class SlowVerdict {
   static constexpr Duration kRecoveryMax = minutes(10);
 
   /// A store lags while it takes more than twice the others' median time plus `margin`. A zero margin disables the
-  /// check.
+  /// check. Times above LinkDelay::kStall count for the median only if the store's own time is above it too.
   explicit SlowVerdict(Duration margin) : margin_(margin) {}
 
   /// Updates the verdict with new measurements, taken `passed` after the last ones. `loop_delay` is how late this
@@ -29,7 +29,7 @@ class SlowVerdict {
               Duration loop_delay = {});
   /// Why the store is slow, or NOT_SLOW.
   clusterpb::Fitness::Slowness slowness() const { return slowness_; }
-  /// Returns true if the store would be slow, but for the limit of a minority. It is sent as Fitness::slow_next.
+  /// Returns true if the store would be slow, but too many others are. It is sent as Fitness::slow_next.
   bool is_next() const { return slowness_ == clusterpb::Fitness::NOT_SLOW && lagging_for_ >= kSlowAfter; }
 
  private:

@@ -17,8 +17,9 @@ class Store;
 struct ReplicaInput;
 struct Runtime;
 
-/// Returns the space level for `free_bytes`, given the previous level `before`. To recover, a store needs an eighth of
-/// the reserve more than the threshold, so that the level does not oscillate. Pure.
+/// Returns the space level for `free_bytes`, given the previous level `before`. To leave kLow or kCritical, a store
+/// needs an eighth of the reserve more than the threshold, so that the level does not oscillate. kExhausted ends at its
+/// threshold. Pure.
 SpaceLevel LevelOfSpace(uint64_t free_bytes, uint64_t reserve_bytes, SpaceLevel before);
 
 /// Monitors free disk space, and keeps client writes from filling the disk (SpaceLevel). While any store that shares a
