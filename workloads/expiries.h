@@ -11,6 +11,29 @@
 
 namespace orrery {
 
+/// The earliest and the latest time at which something with a TTL may expire, in milliseconds since 1970. A checker
+/// computes the first from a time before the request, and the second from a time after its acknowledgement.
+struct ExpiryBounds {
+  /// No run reaches this time, and it stands for all later ones.
+  static constexpr uint64_t kNever = INT64_MAX;
+
+  /// The end of a TTL of `ttl_s` seconds that begins at `start_ms`, or kNever if that is earlier.
+  static uint64_t EndOf(uint64_t start_ms, uint64_t ttl_s);
+
+  /// Whether some time lies within both.
+  bool Overlaps(const ExpiryBounds& other) const {
+    return earliest_ms <= other.latest_ms && other.earliest_ms <= latest_ms;
+  }
+  /// For reports, such as "at 5 ms" or "between 5 and 9 ms".
+  std::string ToString() const;
+
+  uint64_t earliest_ms = 0;
+  uint64_t latest_ms = kNever;
+};
+
+/// The time by which PD counts the TTL of a hold may differ from its timestamps by this many milliseconds.
+inline constexpr uint64_t kHoldClockErrorMs = 3000;
+
 /// Checks that register values with a TTL disappear at the right time. A TTL counts from the time that the leader
 /// knows, rounded up to a whole second.
 ///
@@ -44,8 +67,8 @@ class Expiries {
     check::Value value;
     uint64_t ttl_s = 0;
     ClusterTime::Mark began;
-    uint64_t earliest_ms = 0;  ///< 0 until the write is acknowledged.
-    uint64_t latest_ms = 0;    ///< 0 until it is acknowledged or seen.
+    /// An acknowledgement of the write sets both bounds. Without one, the first read of the value sets the latest.
+    ExpiryBounds expiry = {};
   };
 
   uint64_t EarliestMs(const Expiring& value) const;

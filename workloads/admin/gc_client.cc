@@ -1,5 +1,6 @@
 #include "workloads/admin/gc_client.h"
 
+#include <algorithm>
 #include <charconv>
 
 #include "api/pd/pd_admin_api.h"
@@ -24,8 +25,11 @@ Result<Response> GcClient::Call(const std::string& path, const Request& request)
 Result<GcClient::State> GcClient::CallNative(RpcMethod method, const Bytes& request) {
   const Result<GcOverview> gc = client_.pd->Call<GcOverview>(method, request, deadline_);
   if (!gc.ok()) return ReadStatus(gc.status());
-  std::map<std::string, Timestamp> holds;
-  for (const ServiceOverview& service : gc->services) holds[service.service] = service.safe_point;
+  std::map<std::string, ListedHold> holds;
+  for (const ServiceOverview& service : gc->services) {
+    const uint64_t expires_ms = std::min(service.expires_ms, ExpiryBounds::kNever);
+    holds[service.service] = {.at = service.safe_point, .expiry = {.earliest_ms = expires_ms, .latest_ms = expires_ms}};
+  }
   return State{.safe_point = gc->safe_point, .holds = std::move(holds)};
 }
 
@@ -88,11 +92,18 @@ Result<GcClient::State> GcClient::Read() {
 }
 
 Result<GcClient::State> GcClient::ReadGcState() {
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp before, client_.pd->GetTimestamp(deadline_));
   ORRERY_ASSIGN_OR_RETURN(const auto response,
                           Call<pdpb::GetGCStateResponse>("/pdpb.PD/GetGCState", pdpb::GetGCStateRequest()));
-  std::map<std::string, Timestamp> holds;
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp after, client_.pd->GetTimestamp(deadline_));
+  constexpr uint64_t kRoundedUpMs = 999;
+  std::map<std::string, ListedHold> holds;
   for (const pdpb::GCBarrierInfo& barrier : response.gc_state().gc_barriers()) {
-    holds[barrier.barrier_id()] = Timestamp(barrier.barrier_ts());
+    const auto left_s = static_cast<uint64_t>(barrier.ttl_seconds());
+    holds[barrier.barrier_id()] = {
+        .at = Timestamp(barrier.barrier_ts()),
+        .expiry = {.earliest_ms = ExpiryBounds::EndOf(PhysicalMs(before) - kHoldClockErrorMs - kRoundedUpMs, left_s),
+                   .latest_ms = ExpiryBounds::EndOf(PhysicalMs(after), left_s)}};
   }
   return State{.safe_point = Timestamp(response.gc_state().txn_safe_point()), .holds = std::move(holds)};
 }

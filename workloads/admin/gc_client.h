@@ -6,6 +6,7 @@
 
 #include "api/timestamp.h"
 #include "runtime/rpc/rpc_types.h"
+#include "workloads/expiries.h"
 #include "workloads/workload.h"
 
 namespace orrery {
@@ -16,10 +17,14 @@ namespace orrery {
 /// answer that contradicts itself or the request.
 class GcClient {
  public:
+  struct ListedHold {
+    Timestamp at;
+    ExpiryBounds expiry;  ///< The times that agree with what PD has reported.
+  };
   struct State {
     Timestamp safe_point;
     /// The unexpired holds by service; empty if the method does not list them.
-    std::optional<std::map<std::string, Timestamp>> holds = std::nullopt;
+    std::optional<std::map<std::string, ListedHold>> holds = std::nullopt;
     /// False if any member may have answered from its own replica, which can be behind.
     bool current = true;
   };

@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <iterator>
+#include <utility>
 
 #include "client/pd_client.h"
 #include "client/transaction.h"
@@ -25,14 +25,18 @@ constexpr int64_t kLastingHoldS = 1'000'000;
 constexpr Duration kHoldDurationMax = seconds(12);
 /// Holds that ask for the past, which the safe point may have passed.
 constexpr double kLateHoldShare = 0.25;
-constexpr size_t kEndedHoldsKept = 8;
+constexpr size_t kServiceNameBytesMax = 256;
 
 Timestamp TimestampBefore(Timestamp now, Duration age) {
   return MakeTimestamp(PhysicalMs(now) - static_cast<uint64_t>(age / milliseconds(1)), 0);
 }
 
-uint64_t ValidUntilMs(Timestamp before_request, seconds ttl) {
-  return PhysicalMs(before_request) + static_cast<uint64_t>(ttl / milliseconds(1));
+uint64_t EarliestExpiryMs(Timestamp before_request, seconds ttl) {
+  return ExpiryBounds::EndOf(PhysicalMs(before_request), static_cast<uint64_t>(ttl.count()));
+}
+
+uint64_t LatestExpiryMs(Timestamp after_request, seconds ttl) {
+  return ExpiryBounds::EndOf(PhysicalMs(after_request) + kHoldClockErrorMs, static_cast<uint64_t>(ttl.count()));
 }
 
 }  // namespace
@@ -42,7 +46,7 @@ Operation SafePointWorkload::Draw(uint32_t, Random random) const {
 }
 
 Status SafePointWorkload::Perform(Step& step) {
-  std::optional<Hold>& hold = holds_[step.client.index];
+  Hold* const hold = current_[step.client.index];
   GcClient gc(step.client, step.draw, step.deadline);
   switch (step.operation.kind) {
     case OperationKind::kPut: {
@@ -51,12 +55,45 @@ Status SafePointWorkload::Perform(Step& step) {
     }
     case OperationKind::kHold:
       if (step.boundaries().IsDue()) return HoldFuture(step);
-      if (!hold) return Acquire(step);
+      if (hold == nullptr) return Acquire(step);
       return step.client.runtime.clock.Now() < hold->drop_at ? Renew(step, *hold) : Drop(step);
-    case OperationKind::kRecall: return hold ? ReadHeld(step, *hold) : Acquire(step);
+    case OperationKind::kRecall: return hold != nullptr ? ReadHeld(step, *hold) : Acquire(step);
     case OperationKind::kAdvance: return Advance(step);
     default: return Observe(step, [&gc] { return gc.Read(); });
   }
+}
+
+SafePointWorkload::Hold& SafePointWorkload::NewHold(Step& step, Timestamp at, seconds ttl) {
+  std::string service = ServicePrefix() + std::to_string(step.number());
+  if (step.boundaries().IsDue()) service += "-" + step.boundaries().Name(kServiceNameBytesMax - service.size() - 1);
+  const Hold hold{.service = service, .at = at, .ttl = ttl, .copies = LateCopies(step.client)};
+  return holds_.insert_or_assign(service, hold).first->second;
+}
+
+Result<bool> SafePointWorkload::Register(Step& step, Hold& hold, Timestamp before, bool may_be_late) {
+  GcClient gc(step.client, step.draw, step.deadline);
+  hold.expiry.latest_ms = ExpiryBounds::kNever;
+  hold.copies.OnSending(step.client);
+  ORRERY_ASSIGN_OR_RETURN(const bool held, gc.Hold(hold.service, hold.at, hold.ttl, may_be_late));
+  hold.copies.OnAnswered(step.client);
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp after, step.client.pd->GetTimestamp(step.deadline));
+  hold.expiry.latest_ms = LatestExpiryMs(after, hold.ttl);
+  // A hold that may have lapsed before its renewal keeps its old bound, which has passed.
+  const bool is_renewal = hold.state == Hold::State::kHeld;
+  if (is_renewal && PhysicalMs(after) >= hold.expiry.earliest_ms) return false;
+  ORRERY_RETURN_IF_ERROR(Require(held || !is_renewal, "the unexpired hold " + hold.service + " could not be renewed"));
+  ORRERY_RETURN_IF_ERROR(Require(held || hold.at < TimestampBefore(after, step.client.retention),
+                                 "a hold at " + ToString(hold.at) + " was refused within the retention"));
+  hold.state = held ? Hold::State::kHeld : Hold::State::kEnded;
+  if (held) hold.expiry.earliest_ms = EarliestExpiryMs(before, hold.ttl);
+  return held;
+}
+
+Status SafePointWorkload::Release(Step& step, Hold& hold) {
+  hold.state = Hold::State::kInDoubt;
+  ORRERY_RETURN_IF_ERROR(GcClient(step.client, step.draw, step.deadline).Release(hold.service));
+  hold.state = Hold::State::kEnded;
+  return Status::Ok();
 }
 
 Status SafePointWorkload::Acquire(Step& step) {
@@ -64,74 +101,47 @@ Status SafePointWorkload::Acquire(Step& step) {
   const bool late = step.draw.Chance(kLateHoldShare);
   const Duration age(step.draw.Between(0, 2 * step.client.retention.count()));
   const seconds ttl(step.boundaries().NumberOr<int64_t>(step.draw.Between(5, kHoldTtlMaxS), 1, kHoldTtlMaxS));
-  // Each hold has a name of its own, so a late copy of a request cannot affect the next one.
-  Hold hold{.service = ServicePrefix() + std::to_string(step.number()),
-            .at = late ? TimestampBefore(now, age) : now,
-            .was_issued = !late,
-            .ttl = ttl,
-            .drop_at = step.client.runtime.clock.Now() + Duration(step.draw.Between(0, kHoldDurationMax.count())),
-            .copies = LateCopies(step.client)};
-  hold.valid_until_ms = ValidUntilMs(now, hold.ttl);
+  Hold& hold = NewHold(step, late ? TimestampBefore(now, age) : now, ttl);
+  hold.was_issued = !late;
+  hold.drop_at = step.client.runtime.clock.Now() + Duration(step.draw.Between(0, kHoldDurationMax.count()));
   newest_hold_ = std::max(newest_hold_, hold.at);
   const Timestamp passed = safe_point_;
-  GcClient gc(step.client, step.draw, step.deadline);
-  asked_[hold.service] = hold.at;
-  hold.copies.OnSending(step.client);
-  ORRERY_ASSIGN_OR_RETURN(const bool held, gc.Hold(hold.service, hold.at, hold.ttl, late));
-  hold.copies.OnAnswered(step.client);
+  ORRERY_ASSIGN_OR_RETURN(const bool held, Register(step, hold, now, late));
   if (!held) {
-    OnEnded(hold);
     ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.hold_refused");
-    ORRERY_ASSIGN_OR_RETURN(const Timestamp later, step.client.pd->GetTimestamp(step.deadline));
-    ORRERY_RETURN_IF_ERROR(Require(hold.at < TimestampBefore(later, step.client.retention),
-                                   "a hold at " + ToString(hold.at) + " was refused within the retention"));
     return step.client.Explain(RefusalCause::kTooOld, {StatusCode::kConflict, "the safe point has passed the hold"});
   }
   ORRERY_RETURN_IF_ERROR(Require(
       hold.at >= passed, "a hold at " + ToString(hold.at) + " was accepted behind the safe point " + ToString(passed)));
-  holds_[step.client.index] = std::move(hold);
+  current_[step.client.index] = &hold;
   return Status::Ok();
 }
 
 Status SafePointWorkload::HoldFuture(Step& step) {
-  const std::string service = ServicePrefix() + std::to_string(step.number());
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, step.client.pd->GetTimestamp(step.deadline));
   const Timestamp at(step.boundaries().Number<uint64_t>(kUnissuedTimestamp));
-  const seconds ttl(step.boundaries().Number<int64_t>(kLastingHoldS));
+  Hold& hold = NewHold(step, at, seconds(step.boundaries().Number<int64_t>(kLastingHoldS)));
+  ORRERY_RETURN_IF_ERROR(Register(step, hold, now, false).status());
   GcClient gc(step.client, step.draw, step.deadline);
-  asked_[service] = at;
-  ORRERY_ASSIGN_OR_RETURN(const bool held, gc.Hold(service, at, ttl, false));
-  ORRERY_ASSIGN_OR_RETURN(const GcClient::State state, gc.Read());
-  ORRERY_RETURN_IF_ERROR(
-      Require(held && (!state.holds || state.holds->contains(service)),
-              fmt::format("a hold at {} for {} s was refused or is not listed", at.value(), ttl.count())));
-  if (state.holds) ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.boundary_checked");
-  return gc.Release(service);
+  ORRERY_RETURN_IF_ERROR(Observe(step, [&gc] { return gc.Read(); }));
+  ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.boundary_checked");
+  return Release(step, hold);
 }
 
 Status SafePointWorkload::Renew(Step& step, Hold& hold) {
   ORRERY_ASSIGN_OR_RETURN(const Timestamp now, step.client.pd->GetTimestamp(step.deadline));
-  GcClient gc(step.client, step.draw, step.deadline);
-  hold.copies.OnSending(step.client);
-  ORRERY_ASSIGN_OR_RETURN(const bool held, gc.Hold(hold.service, hold.at, hold.ttl, true));
-  hold.copies.OnAnswered(step.client);
-  ORRERY_ASSIGN_OR_RETURN(const Timestamp later, step.client.pd->GetTimestamp(step.deadline));
-  if (PhysicalMs(later) >= hold.valid_until_ms) return Drop(step);  // It may have lapsed in between.
-  ORRERY_RETURN_IF_ERROR(Require(held, "the unexpired hold " + hold.service + " could not be renewed"));
-  hold.valid_until_ms = ValidUntilMs(now, hold.ttl);
+  ORRERY_ASSIGN_OR_RETURN(const bool held, Register(step, hold, now, true));
+  if (!held) return Drop(step);
   ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.hold_renewed");
   return Status::Ok();
 }
 
 Status SafePointWorkload::Drop(Step& step) {
-  const std::optional<Hold> hold = std::exchange(holds_[step.client.index], std::nullopt);
-  ORRERY_ASSERT(hold.has_value());
-  GcClient gc(step.client, step.draw, step.deadline);
-  if (step.draw.Chance(0.7)) {
-    ORRERY_RETURN_IF_ERROR(gc.Release(hold->service));
-    OnEnded(*hold);
-    return Status::Ok();
-  }
+  Hold* const hold = std::exchange(current_[step.client.index], nullptr);
+  ORRERY_ASSERT(hold != nullptr);
+  if (step.draw.Chance(0.7)) return Release(step, *hold);
   ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.hold_abandoned");
+  GcClient gc(step.client, step.draw, step.deadline);
   return Observe(step, [&gc] { return gc.Read(); });
 }
 
@@ -173,7 +183,7 @@ Status SafePointWorkload::LockHeld(Step& step, const Hold& hold) {
 Status SafePointWorkload::ExcuseIfExpired(Step& step, const Hold& hold, std::string_view what, Status refusal) {
   ORRERY_ASSIGN_OR_RETURN(const Timestamp now, step.client.pd->GetTimestamp(step.deadline));
   ORRERY_RETURN_IF_ERROR(
-      Require(PhysicalMs(now) >= hold.valid_until_ms,
+      Require(PhysicalMs(now) >= hold.expiry.earliest_ms,
               fmt::format("a {} under the unexpired hold {} was refused: {}", what, hold.service, refusal.ToString())));
   return refusal;
 }
@@ -190,32 +200,30 @@ Status SafePointWorkload::Advance(Step& step) {
   return step.client.pd_gateway == nullptr ? Status::Ok() : gc.Release(GcClient::kCollectorService);
 }
 
-void SafePointWorkload::OnEnded(Hold hold) {
-  ended_.push_back(std::move(hold));
-  if (ended_.size() > kEndedHoldsKept) ended_.pop_front();
-}
-
-Status SafePointWorkload::CheckNoneExtra(const Step& step, const std::map<std::string, Timestamp>& listed,
-                                         const std::deque<Hold>& ended) const {
-  for (const auto& [service, at] : listed) {
-    const auto asked = asked_.find(service);
-    if (!service.starts_with(ServicePrefix()) || (asked != asked_.end() && asked->second == at)) continue;
-    return {StatusCode::kCorruption, "nobody has asked for the hold " + service + " at " + ToString(at)};
+Status SafePointWorkload::CheckListed(const Step& step, const std::string& service, const GcClient::ListedHold& listed,
+                                      const Holds& before, Timestamp now) const {
+  const auto requested = holds_.find(service);
+  ORRERY_RETURN_IF_ERROR(Require(requested != holds_.end() && requested->second.at == listed.at,
+                                 "nobody has asked for the hold " + service + " at " + ToString(listed.at)));
+  const Hold& hold = requested->second;
+  const bool may_be_repeated = hold.copies.MayArrive(step.client);
+  ExpiryBounds expected{.latest_ms = LatestExpiryMs(now, hold.ttl)};
+  if (!may_be_repeated) expected.latest_ms = std::min(expected.latest_ms, hold.expiry.latest_ms);
+  if (const auto earlier = before.find(service); earlier != before.end()) {
+    ORRERY_RETURN_IF_ERROR(Require(earlier->second.state != Hold::State::kEnded || may_be_repeated,
+                                   "the hold " + service + " is listed, although it was released or refused"));
+    expected.earliest_ms = earlier->second.expiry.earliest_ms;
   }
-  for (const Hold& hold : ended) {
-    if (!listed.contains(hold.service) || hold.copies.MayArrive(step.client)) continue;
-    return {StatusCode::kCorruption, "the hold " + hold.service + " is listed, although it was released or refused"};
-  }
-  if (!ended.empty()) ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.release_checked");
-  return Status::Ok();
+  ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.expiry_checked");
+  return Require(expected.Overlaps(listed.expiry),
+                 fmt::format("the hold {} has a TTL of {} s and must expire {}, but expires {}", service,
+                             hold.ttl.count(), expected.ToString(), listed.expiry.ToString()));
 }
 
 Status SafePointWorkload::Observe(Step& step, FunctionRef<Result<GcClient::State>()> fetch) {
-  const std::vector<std::optional<Hold>> before = holds_;
+  const Holds before = holds_;
   const Timestamp passed = safe_point_;
-  const std::deque<Hold> ended = ended_;
   ORRERY_ASSIGN_OR_RETURN(const GcClient::State state, fetch());
-  if (state.holds) ORRERY_RETURN_IF_ERROR(CheckNoneExtra(step, *state.holds, ended));
   const std::string subject = "the safe point " + ToString(state.safe_point);
   ORRERY_RETURN_IF_ERROR(
       Require(!state.current || state.safe_point >= passed, subject + " was returned after " + ToString(passed)));
@@ -223,17 +231,22 @@ Status SafePointWorkload::Observe(Step& step, FunctionRef<Result<GcClient::State
   ORRERY_ASSIGN_OR_RETURN(const Timestamp now, step.client.pd->GetTimestamp(step.deadline));
   ORRERY_RETURN_IF_ERROR(
       Require(state.safe_point <= TimestampBefore(now, step.client.retention), subject + " is within the retention"));
-  for (size_t client = 0; client < holds_.size(); ++client) {
-    const std::optional<Hold>& hold = before[client];
-    const std::optional<Hold>& still = holds_[client];
-    if (!hold || !still || still->service != hold->service || PhysicalMs(now) >= hold->valid_until_ms) continue;
+  if (state.holds) {
+    for (const auto& [service, listed] : *state.holds) {
+      if (service.starts_with(ServicePrefix())) ORRERY_RETURN_IF_ERROR(CheckListed(step, service, listed, before, now));
+    }
+  }
+  for (const auto& [service, hold] : before) {
+    if (state.holds && hold.state == Hold::State::kEnded) {
+      ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.release_checked");
+    }
+    const bool was_held_throughout = hold.state == Hold::State::kHeld && holds_.at(service).state == hold.state;
+    if (!was_held_throughout || PhysicalMs(now) >= hold.expiry.earliest_ms) continue;
     ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.hold_checked");
-    ORRERY_RETURN_IF_ERROR(Require(state.safe_point <= hold->at,
-                                   subject + " has passed the hold " + hold->service + " at " + ToString(hold->at)));
-    if (!state.holds) continue;
-    const auto listed = state.holds->find(hold->service);
-    ORRERY_RETURN_IF_ERROR(Require(listed != state.holds->end() && listed->second == hold->at,
-                                   "the unexpired hold " + hold->service + " is not listed"));
+    ORRERY_RETURN_IF_ERROR(
+        Require(state.safe_point <= hold.at, subject + " has passed the hold " + service + " at " + ToString(hold.at)));
+    ORRERY_RETURN_IF_ERROR(
+        Require(!state.holds || state.holds->contains(service), "the unexpired hold " + service + " is not listed"));
   }
   return Status::Ok();
 }

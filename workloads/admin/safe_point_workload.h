@@ -1,14 +1,13 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "workloads/admin/gc_client.h"
 #include "workloads/admin/late_copies.h"
+#include "workloads/expiries.h"
 #include "workloads/txn/ledger_workload.h"
 
 namespace orrery {
@@ -21,9 +20,10 @@ class SafePointWorkload final : public LedgerWorkload {
  public:
   static constexpr std::string_view kName = "safe-points";
   static constexpr std::string_view kLaw =
-      "a held transaction can read and lock; the safe point never passes a hold, never goes back, and advances later";
+      "a held transaction can read and lock; the safe point never passes a hold, never goes back, and advances later; "
+      "a hold has the timestamp and the TTL of its request";
 
-  explicit SafePointWorkload(const WorkloadOptions& options) : LedgerWorkload(options), holds_(options.clients) {}
+  explicit SafePointWorkload(const WorkloadOptions& options) : LedgerWorkload(options), current_(options.clients) {}
 
   std::string_view name() const override { return kName; }
   std::string_view law() const override { return kLaw; }
@@ -36,25 +36,37 @@ class SafePointWorkload final : public LedgerWorkload {
   Status Perform(Step& step) override;
 
  private:
-  /// An acknowledged hold that its client has not begun to release.
+  /// A hold that some client has requested. All its terms come from the requests and their acknowledgements.
   struct Hold {
+    enum class State : uint8_t {
+      kInDoubt,  ///< Its first request or its release has no answer.
+      kHeld,     ///< It was acknowledged, and no release was sent.
+      kEnded,    ///< It was released or refused.
+    };
+
     std::string service;
     Timestamp at;
-    bool was_issued = false;  ///< The placement driver gave `at` to this client, so no other transaction began there.
     seconds ttl{0};
-    uint64_t valid_until_ms = 0;  ///< It has not expired while timestamps are below this.
-    Instant drop_at;              ///< By its client's clock.
-    LateCopies copies;            ///< Of the requests that have registered it.
+    LateCopies copies;  ///< Of the requests that have registered it.
+    State state = State::kInDoubt;
+    ExpiryBounds expiry = {};  ///< In the time of PD's timestamps. A late copy of a request may exceed the latest.
+    bool was_issued = false;   ///< The placement driver gave `at` to this client, so no other transaction began there.
+    Instant drop_at = {};      ///< By its client's clock.
   };
+  using Holds = std::map<std::string, Hold>;
 
-  /// The hold was released or refused.
-  void OnEnded(Hold hold);
-  /// Whether the list has only holds that were asked for, and none of `ended`.
-  Status CheckNoneExtra(const Step& step, const std::map<std::string, Timestamp>& listed,
-                        const std::deque<Hold>& ended) const;
+  /// Adds a hold with a name of its own, so that a late copy of a request cannot affect any other.
+  Hold& NewHold(Step& step, Timestamp at, seconds ttl);
+  /// Checks one hold of PD's list. `before` is from before the request for the list, and `now` from after its answer.
+  Status CheckListed(const Step& step, const std::string& service, const GcClient::ListedHold& listed,
+                     const Holds& before, Timestamp now) const;
   std::string ServicePrefix() const { return options().key_prefix + "snapshot-"; }
 
   // These suspend.
+  /// Registers or renews the hold, and updates its expiry. `before` was issued before the call. Returns false if PD has
+  /// refused it, or if it may have lapsed before this renewal. `may_be_late` is as in GcClient::Hold.
+  static Result<bool> Register(Step& step, Hold& hold, Timestamp before, bool may_be_late);
+  static Status Release(Step& step, Hold& hold);
   Status Acquire(Step& step);
   /// Holds a timestamp that is never reached. That keeps no version, so the TTL may be as long as any.
   Status HoldFuture(Step& step);
@@ -69,11 +81,10 @@ class SafePointWorkload final : public LedgerWorkload {
   /// Checks the state that `fetch` returns against the holds and the safe points acknowledged before.
   Status Observe(Step& step, FunctionRef<Result<GcClient::State>()> fetch);
 
-  std::vector<std::optional<Hold>> holds_;  ///< By client.
-  std::map<std::string, Timestamp> asked_;  ///< Every hold, by service.
-  std::deque<Hold> ended_;                  ///< The latest that were released or refused.
-  Timestamp safe_point_;                    ///< The greatest that anybody has seen.
-  Timestamp newest_hold_;                   ///< The greatest that anybody has asked for.
+  Holds holds_;                 ///< Every hold, by service. None is ever removed.
+  std::vector<Hold*> current_;  ///< The hold that each client uses, or null.
+  Timestamp safe_point_;        ///< The greatest that anybody has seen.
+  Timestamp newest_hold_;       ///< The greatest that anybody has asked for.
 };
 
 }  // namespace orrery

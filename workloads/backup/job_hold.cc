@@ -4,13 +4,9 @@
 
 #include <algorithm>
 
+#include "workloads/expiries.h"
+
 namespace orrery {
-namespace {
-
-/// The placement driver may count a lifetime from the end of its window of timestamps, which is a few seconds ahead.
-constexpr Duration kHoldClockLead = seconds(10);
-
-}  // namespace
 
 std::string JobHold::Judge(const GcOverview& gc) const {
   const auto hold = std::ranges::find(gc.services, name, &ServiceOverview::service);
@@ -22,10 +18,10 @@ std::string JobHold::Judge(const GcOverview& gc) const {
     return fmt::format("the hold {} is at {}, and not between {} and {}", name, hold->safe_point.value(),
                        earliest.value(), latest.value());
   }
-  const uint64_t last_ms = gc.now_ms + static_cast<uint64_t>((lifetime + kHoldClockLead) / milliseconds(1));
-  if (hold->expires_ms >= valid_until_ms && hold->expires_ms <= last_ms) return "";
-  return fmt::format("the hold {} ends at {} ms, and not between {} and {}", name, hold->expires_ms, valid_until_ms,
-                     last_ms);
+  const auto lifetime_ms = static_cast<uint64_t>(lifetime / milliseconds(1));
+  const ExpiryBounds expected{.earliest_ms = valid_until_ms, .latest_ms = gc.now_ms + kHoldClockErrorMs + lifetime_ms};
+  if (expected.Overlaps({.earliest_ms = hold->expires_ms, .latest_ms = hold->expires_ms})) return "";
+  return fmt::format("the hold {} ends at {} ms, and not {}", name, hold->expires_ms, expected.ToString());
 }
 
 }  // namespace orrery
