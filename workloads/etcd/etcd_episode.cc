@@ -17,8 +17,6 @@ namespace {
 constexpr int kEtcdEpisodeRequests = 10;
 constexpr int kLongEtcdEpisodeRequests = 30;
 constexpr size_t kLongEtcdKeyBytes = 300;
-/// Restores skip revisions, but never so many.
-constexpr int64_t kFutureRevision = int64_t{1} << 59;
 /// Outlasts any episode.
 constexpr int64_t kLastingLeaseSeconds = 3600;
 constexpr uint64_t kLongestLeaseSeconds = 9'000'000'000;
@@ -133,7 +131,7 @@ void EtcdEpisode::Confine(google::protobuf::Message& part) {
   if (auto* const range = dynamic_cast<etcdserverpb::RangeRequest*>(&part)) {
     range->clear_serializable();  // Such a read may be stale.
     const int64_t at = range->revision();
-    if (at > 1 && at < kFutureRevision && std::ranges::count(revisions_, at) == 0)
+    if (at > 1 && at < kFutureEtcdRevision && std::ranges::count(revisions_, at) == 0)
       range->set_revision(revisions_.front());
   } else if (auto* const put = dynamic_cast<etcdserverpb::PutRequest*>(&part)) {
     put->set_lease(own_lease(put->lease()));

@@ -14,6 +14,9 @@
 
 namespace orrery {
 
+/// No run reaches this revision, although restores skip many.
+inline constexpr int64_t kFutureEtcdRevision = int64_t{1} << 59;
+
 /// Runs one short sequence of generated etcd requests with ordinary and boundary values, on keys and leases that
 /// nothing else uses. Each response is compared with EtcdModel, on all keys as of the revision before it.
 class EtcdEpisode {

@@ -27,10 +27,17 @@ constexpr OperationKind kEtcdMix[] = {OperationKind::kGet,     OperationKind::kR
                                       OperationKind::kReadAll, OperationKind::kReadAll, OperationKind::kInspect,
                                       OperationKind::kBackUp,  OperationKind::kTransact};
 constexpr Duration kEtcdAttemptTimeout = seconds(1);
-constexpr int64_t kLeaseSeconds = 2;
+/// A shorter TTL is raised to this.
+constexpr int64_t kLeaseSecondsMin = 2;
+/// Longer leases would seldom expire within a run. Episodes request them.
+constexpr int64_t kLeaseSecondsMax = 5;
+/// Without faults, a leader ends a lease at most this long after its TTL.
+constexpr Duration kLeaseExpiryDelayMax = seconds(2);
+
 /// The TTL on a leader's clock that runs as fast as any may.
-constexpr Duration kLeaseAtLeast = milliseconds(kLeaseSeconds * 950);
-constexpr Duration kLeaseAtMost = seconds(kLeaseSeconds + 2);
+Duration ShortestLease(int64_t ttl_s) {
+  return milliseconds(ttl_s * 950);
+}
 
 template <class Request>
 void NameAllKeys(Request& request) {
@@ -270,7 +277,18 @@ Status EtcdWorkload::Swap(const Attempt& attempt) {
   });
 }
 
+/// If it took effect, later reads would be refused without a cause.
+Status EtcdWorkload::CompactFuture(const Attempt& attempt) {
+  etcdserverpb::CompactionRequest request;
+  request.set_revision(attempt.step.boundaries().Number<int64_t>(kFutureEtcdRevision));
+  Status compacted = Call<etcdserverpb::CompactionResponse>(attempt, "KV/Compact", request).status();
+  ORRERY_RETURN_IF_ERROR(
+      Require(!compacted.ok(), fmt::format("the future revision {} is compacted", request.revision())));
+  return IsRefusal(compacted, "future revision") ? Status::Ok() : compacted;
+}
+
 Status EtcdWorkload::Compact(const Attempt& attempt) {
+  if (attempt.step.boundaries().IsDue()) return CompactFuture(attempt);
   etcdserverpb::CompactionRequest request;
   request.set_revision(ledger_.highest() - attempt.step.draw.Between(0, 30));
   ledger_.NoteCompactionSent(request.revision());
@@ -365,8 +383,8 @@ Status EtcdWorkload::UseLease(const Attempt& attempt) {
   ORRERY_ASSIGN_OR_RETURN(const auto renewed,
                           Call<etcdserverpb::LeaseKeepAliveResponse>(attempt, "Lease/LeaseKeepAlive", request));
   if (renewed.ttl() == 0) return OnLeaseRefused(attempt, lease);
-  lease.safe_until = sent + kLeaseAtLeast;
-  return Require(renewed.ttl() == kLeaseSeconds, "a lease is renewed for another TTL than it was granted");
+  lease.safe_until = sent + ShortestLease(lease.ttl_s);
+  return Require(renewed.ttl() == lease.ttl_s, "a lease is renewed for another TTL than it was granted");
 }
 
 Status EtcdWorkload::Revoke(const Attempt& attempt, Lease& lease) {
@@ -401,15 +419,18 @@ Status EtcdWorkload::RevokeDuringPut(const Attempt& attempt, Lease& lease) {
 
 Status EtcdWorkload::Grant(const Attempt& attempt, Lease& lease) {
   etcdserverpb::LeaseGrantRequest request;
-  request.set_ttl(kLeaseSeconds);
+  const int64_t ordinary = attempt.step.draw.Between(kLeaseSecondsMin - 1, kLeaseSecondsMax);
+  request.set_ttl(attempt.step.boundaries().NumberOr<int64_t>(ordinary, INT64_MIN, kLeaseSecondsMin));
+  const int64_t ttl_s = std::max(request.ttl(), kLeaseSecondsMin);
   const Instant sent = attempt.step.client.runtime.clock.Now();
   ORRERY_ASSIGN_OR_RETURN(const auto granted,
                           Call<etcdserverpb::LeaseGrantResponse>(attempt, "Lease/LeaseGrant", request));
-  ORRERY_RETURN_IF_ERROR(Require(granted.ttl() == kLeaseSeconds, "a lease is granted with another TTL"));
+  ORRERY_RETURN_IF_ERROR(Require(granted.ttl() == ttl_s, "a lease is granted with another TTL"));
   lease = {};
   lease.id = granted.id();
+  lease.ttl_s = ttl_s;
   lease.renewals_left = attempt.step.draw.Below(5);
-  lease.safe_until = sent + kLeaseAtLeast;
+  lease.safe_until = sent + ShortestLease(ttl_s);
   if (attempt.step.draw.Chance(0.2)) return RevokeDuringPut(attempt, lease);
   Status put = Put(attempt, LeasedKeyOf(lease.id), lease.id);
   if (IsRefusal(put, "lease not found")) return OnLeaseRefused(attempt, lease);
@@ -430,8 +451,8 @@ Status EtcdWorkload::OnLeaseRefused(const Attempt& attempt, Lease& lease) {
 /// Forgets the lease once it has expired.
 Status EtcdWorkload::CheckLease(const Attempt& attempt, Lease& lease) {
   Clock& clock = attempt.step.client.runtime.clock;
-  const bool is_overdue =
-      lease.term != 0 && attempt.step.cluster.LongestCalm(clock.Now() - lease.timed_since) > kLeaseAtMost;
+  const bool is_overdue = lease.term != 0 && attempt.step.cluster.LongestCalm(clock.Now() - lease.timed_since) >
+                                                 seconds(lease.ttl_s) + kLeaseExpiryDelayMax;
   ORRERY_ASSIGN_OR_RETURN(const int64_t revision, Read(attempt, 0));
   const bool had_key = ledger_.known().at(revision).contains(LeasedKeyOf(lease.id));
   ORRERY_ASSIGN_OR_RETURN(const auto listed, Call<etcdserverpb::LeaseLeasesResponse>(
@@ -447,7 +468,7 @@ Status EtcdWorkload::CheckLease(const Attempt& attempt, Lease& lease) {
     const auto own_keys = std::ranges::count(left.keys(), LeasedKeyOf(lease.id));
     ORRERY_RETURN_IF_ERROR(Require(own_keys == left.keys_size() && own_keys <= 1 && (own_keys == 1 || !had_key),
                                    "a lease lists other keys than are attached to it"));
-    ORRERY_RETURN_IF_ERROR(Require(left.grantedttl() == kLeaseSeconds && left.ttl() <= kLeaseSeconds &&
+    ORRERY_RETURN_IF_ERROR(Require(left.grantedttl() == lease.ttl_s && left.ttl() <= lease.ttl_s &&
                                        clock.Now() + seconds(left.ttl() + 1) >= lease.safe_until,
                                    "a lease has another time to live than its last renewal has promised"));
     const auto is_it = [&](const etcdserverpb::LeaseStatus& each) { return each.id() == lease.id; };

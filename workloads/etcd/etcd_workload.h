@@ -39,6 +39,7 @@ class EtcdWorkload final : public AdminWorkload {
   /// A client's present lease.
   struct Lease {
     int64_t id = 0;
+    int64_t ttl_s = 0;  ///< What its request entitles it to.
     uint64_t renewals_left = 0;
     bool has_key = false;
     Instant safe_until;   ///< From the sending of the latest acknowledged renewal.
@@ -73,6 +74,7 @@ class EtcdWorkload final : public AdminWorkload {
   Status Delete(const Attempt& attempt);
   Status Swap(const Attempt& attempt);
   Status Compact(const Attempt& attempt);
+  Status CompactFuture(const Attempt& attempt);
   Status RestoreAndBackUp(const Attempt& attempt);
   Status Watch(const Attempt& attempt);
   Status Follow(const Attempt& attempt, PdStream& stream, int64_t position);
