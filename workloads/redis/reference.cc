@@ -8,6 +8,7 @@
 #include "server/redis/commands/collections/hash.h"
 #include "server/redis/commands/shared.h"
 #include "server/redis/session/all_commands.h"
+#include "workloads/redis/invariants/expiry_check.h"
 #include "workloads/redis/invariants/row_check.h"
 
 namespace orrery {
@@ -100,6 +101,7 @@ class RedisReference::Execution {
       : shared_(*reference.shared_),
         transaction_(reference.storage_, Deadline::Never()),
         protocol_(protocol),
+        now_ms_(now_ms),
         layout_(reference.layout_) {
     SetEarly(false);
     reference.storage_.set_now_ms(now_ms);
@@ -137,7 +139,11 @@ class RedisReference::Execution {
     const bool pops = PopsOne(words);
     const size_t cursor = CursorIndex(words);
     if (pops) words[0] = "SRANDMEMBER";
+    std::set<Bytes> keys;
+    for (const size_t index : CommandOf(shared_, words).KeysIn(words)) keys.insert(words[index]);
+    const RedisExpiryCheck expiries(words, keys, now_ms_, [this](const RedisWords& query) { return Run(query); });
     RedisAnswer expected = Run(cursor != 0 ? listing : words);
+    if (std::string wrong = expiries.Check(expected); !wrong.empty()) return wrong;
     if (scripted) RoundAsInLua(expected);
     if (words[0] == "MEMORY" && expected.number > 0 && StoresHints(words[2])) return reply.number > 0 ? "" : "a size";
     if (words[0] == "TIME" && reply.parts.size() == 2) return IsSameMillisecond(reply, expected) ? "" : "that time";
@@ -194,6 +200,7 @@ class RedisReference::Execution {
   RedisTransaction transaction_;
   RedisChoices choices_;
   int protocol_;
+  uint64_t now_ms_;
   Layout layout_;
 };
 

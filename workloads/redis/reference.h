@@ -27,8 +27,9 @@ struct RedisRequest {
 ///
 /// A comparison with it finds faults in what lies around those functions: sessions, shared commits, retries, streamed
 /// replies, the sweeper, the transaction client, regions and recovery. It cannot find a command that is wrong in the
-/// same way on every storage, unless it leaves rows that CheckRedisRows rejects; server/redis/testing/transcripts and
-/// the independent model in redis_model.h are there for that. Tunable sizes have their usual values here.
+/// same way on every storage, unless CheckRedisRows rejects its rows or RedisExpiryCheck its expiries. For other such
+/// mistakes, there are server/redis/testing/transcripts and the independent model in redis_model.h. Tunable sizes have
+/// their usual values here.
 ///
 /// A copy has rows of its own. Times are the cluster's, in milliseconds since 1970. Functions may yield, and require
 /// commands that are not the session's own (kRedisControl) and have a valid number of words.
