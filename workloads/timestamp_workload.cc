@@ -10,20 +10,26 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/runtime.h"
+#include "workloads/boundaries.h"
 
 namespace orrery {
 namespace {
 
 constexpr double kIdsShare = 0.15;
 constexpr uint64_t kAtOnceMax = 12;
-constexpr uint64_t kIdsMax = 400;
+constexpr uint64_t kOrdinaryIdsMax = 400;
 
 }  // namespace
+
+uint32_t TimestampWorkload::DrawIdCount(Random& random, uint32_t greatest) {
+  if (Boundaries boundaries(random); boundaries.IsDue()) return boundaries.Number<uint32_t>(1, greatest, kIdsMax);
+  return static_cast<uint32_t>(1 + random.Skewed(kOrdinaryIdsMax));
+}
 
 Operation TimestampWorkload::Draw(uint32_t, Random random) const {
   const bool ids = random.Chance(kIdsShare);
   return Operation{.kind = ids ? OperationKind::kTakeIds : OperationKind::kTakeTimestamps,
-                   .detail = 1 + random.Skewed(ids ? kIdsMax : kAtOnceMax)};
+                   .detail = ids ? DrawIdCount(random, UINT32_MAX) : 1 + random.Skewed(kAtOnceMax)};
 }
 
 void TimestampWorkload::Run(WorkloadClient& client, const Operation& operation) {
@@ -53,6 +59,8 @@ Status TimestampWorkload::TakeTimestamps(WorkloadClient& client, uint64_t count,
 
 Status TimestampWorkload::TakeIds(WorkloadClient& client, uint64_t count, Deadline deadline) {
   const Result<uint64_t> first = client.pd->GetIds(static_cast<uint32_t>(count), deadline);
+  if (count > kIdsMax && first.code() == StatusCode::kInvalidArgument) return Status::Ok();
+  if (count > kIdsMax && first.ok()) Break(fmt::format("a request for {} ids was not refused", count), "ids");
   if (first.ok()) OnIds(*first, count);
   return first.status();
 }

@@ -27,6 +27,11 @@ class TimestampWorkload final : public Workload {
   Status Finish(WorkloadClient& client, Deadline deadline) override;
   LawReport JudgeOperations() override { return report_; }
 
+  /// The most ids that one request may ask for.
+  static constexpr uint32_t kIdsMax = 1000;
+  /// Draws how many ids to ask for. A boundary value is at most `greatest`.
+  static uint32_t DrawIdCount(Random& random, uint32_t greatest);
+
   /// `after`: the largest that anybody had received when this one was asked for.
   void OnTimestamp(Timestamp after, Timestamp received);
   /// `count` in a row.

@@ -24,7 +24,7 @@ constexpr OperationKind kMetadataMix[] = {OperationKind::kInspect, OperationKind
                                           OperationKind::kTakeIds, OperationKind::kAdd,     OperationKind::kLookUp,
                                           OperationKind::kDelete};
 constexpr std::string_view kScratchPrefix = "scratch-";
-constexpr uint64_t kAllocatedIdsMax = 400;
+constexpr size_t kKeyspaceNameBytesMax = 64;
 
 }  // namespace
 
@@ -48,13 +48,13 @@ Status MetadataWorkload::Perform(Step& step) {
 }
 
 Status MetadataWorkload::AllocateIds(Step& step) {
-  const auto count = static_cast<uint32_t>(1 + step.draw.Skewed(kAllocatedIdsMax));
+  const uint32_t count = TimestampWorkload::DrawIdCount(step.draw, TimestampWorkload::kIdsMax);
   uint64_t first = 0;
   if (step.client.pd_gateway == nullptr || step.draw.Chance(0.2)) {
     ORRERY_ASSIGN_OR_RETURN(first, step.client.pd->GetIds(count, step.deadline));
   } else {
     pdpb::AllocIDRequest request;
-    request.set_count(count);
+    if (count > 1 || !step.boundaries().IsAbsent()) request.set_count(count);  // The default is one id.
     ORRERY_ASSIGN_OR_RETURN(
         const auto response,
         CallPd<pdpb::AllocIDResponse>(*step.client.pd_gateway, "/pdpb.PD/AllocID", request, step.deadline));
@@ -72,7 +72,9 @@ std::string MetadataWorkload::InstanceSuffix() const {
 }
 
 std::string MetadataWorkload::KeyspaceName(uint64_t number) const {
-  return "tenant-" + std::to_string(number) + InstanceSuffix();
+  std::string name = "tenant-" + std::to_string(number) + InstanceSuffix();
+  if (number == 0) name.resize(kKeyspaceNameBytesMax, '_');
+  return name;
 }
 
 Status MetadataWorkload::OnKeyspace(const std::string& name, uint32_t id) {
@@ -100,7 +102,17 @@ Status MetadataWorkload::OnKeyspaces(const KeyspaceList& list, const Keyspaces& 
   return Status(StatusCode::kCorruption, "the acknowledged keyspace " + missing.begin()->first + " is not listed");
 }
 
+/// Each boundary value is empty, too long, or has a character that a name must not have.
+Status MetadataWorkload::SendInvalidName(Step& step) {
+  const std::string name = step.boundaries().Text(kKeyspaceNameBytesMax + 2);
+  const Result<KeyspaceList> list = step.client.pd->Call<KeyspaceList>(
+      PdAdminMethod::kCreateKeyspace, EncodePd(KeyspaceOverview{.name = name}), step.deadline);
+  ORRERY_RETURN_IF_ERROR(Require(!list.ok(), "a keyspace was created with the invalid name " + Printable(name)));
+  return list.code() == StatusCode::kInvalidArgument ? Status::Ok() : list.status();
+}
+
 Status MetadataWorkload::CreateKeyspace(Step& step) {
+  if (step.boundaries().IsDue()) ORRERY_RETURN_IF_ERROR(SendInvalidName(step));
   const std::string name = KeyspaceName(step.operation.key);
   Keyspaces required = keyspaces_;
   const std::set<uint32_t> deleted = deleted_;

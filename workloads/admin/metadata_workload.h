@@ -44,6 +44,7 @@ class MetadataWorkload final : public AdminWorkload {
   // These suspend.
   Status AllocateIds(Step& step);
   Status CreateKeyspace(Step& step);
+  static Status SendInvalidName(Step& step);
   Status FillAndDeleteKeyspace(Step& step);
   Status ListKeyspaces(Step& step);
   Status LoadKeyspace(Step& step);

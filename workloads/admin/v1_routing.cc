@@ -2,9 +2,11 @@
 
 #include <vector>
 
+#include "api/limits.h"
 #include "api/proto/pdpb.pb.h"
 #include "api/region_proto.h"
 #include "workloads/admin/admin_workload.h"
+#include "workloads/boundaries.h"
 
 namespace orrery {
 namespace {
@@ -20,8 +22,9 @@ Bytes OnWire(const Bytes& user_key, KeyMode mode) {
   return user_key.empty() || mode == KeyMode::kRaw ? user_key : Memcomparable(user_key);
 }
 
-/// At a border, right after it, or shortly before it.
+/// At a border, right after it, or shortly before it. Some keys are boundary values instead.
 Bytes DrawUserKey(const ClusterObserver& cluster, KeyMode mode, Random& draw) {
+  if (Boundaries boundaries(draw); boundaries.IsDue()) return boundaries.Text(kKeyBytesMax);
   std::vector<Bytes> keys = {""};
   for (const auto& [id, region] : cluster.regions()) {
     if (Bytes key = UserKeyOfBorder(region.begin, mode); !key.empty()) keys.push_back(std::move(key));

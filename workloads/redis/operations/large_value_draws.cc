@@ -1,9 +1,20 @@
 #include "workloads/redis/operations/large_value_draws.h"
 
+#include <fmt/core.h>
+
+#include <cmath>
+
 #include "api/limits.h"
 #include "server/redis/data/member_rows.h"
+#include "workloads/boundaries.h"
 
 namespace orrery {
+namespace {
+
+/// Boundary values are rarer here than elsewhere, because an extreme range empties a value that should stay large.
+constexpr double kLargeValueBoundaryShare = 0.05;
+
+}  // namespace
 
 RespCommand LargeValueDraws::Draw(RedisType type) {
   if (random_.Chance(0.03)) return OfKey();
@@ -26,6 +37,19 @@ Bytes LargeValueDraws::LongKey() const {
 
 Bytes LargeValueDraws::Key() {
   return random_.Chance(0.9) ? key_ : LongKey();
+}
+
+Bytes LargeValueDraws::Index(int64_t factor) {
+  if (random_.Chance(kLargeValueBoundaryShare)) return std::to_string(Boundaries(random_).Number<int64_t>());
+  return Number(-scale_ * factor, scale_ * factor);
+}
+
+/// It is always a number, because one invalid score would void a command with many members.
+Bytes LargeValueDraws::Score() {
+  if (is_lexical_) return "0";
+  if (!random_.Chance(kLargeValueBoundaryShare)) return Number(0, scale_ / 4);
+  const double score = Boundaries(random_).Real(false);
+  return std::isnan(score) ? Score() : fmt::format("{}", score);
 }
 
 Bytes LargeValueDraws::Text(int64_t bytes_max) {

@@ -23,11 +23,11 @@ class LargeValueDraws {
  private:
   Bytes Key();
   Bytes Number(int64_t low, int64_t high) { return std::to_string(random_.Between(low, high)); }
-  Bytes Index(int64_t factor = 1) { return Number(-scale_ * factor, scale_ * factor); }
+  Bytes Index(int64_t factor = 1);
   Bytes OneOf(const std::vector<Bytes>& words) { return words[random_.Below(words.size())]; }
   Bytes Text(int64_t bytes_max);
   Bytes Member();
-  Bytes Score() { return is_lexical_ ? "0" : random_.Chance(0.02) ? OneOf({"inf", "-inf"}) : Number(0, scale_ / 4); }
+  Bytes Score();
   Bytes Lex();
   RespCommand OfKey();
   RespCommand OfString();
