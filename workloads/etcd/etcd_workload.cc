@@ -451,8 +451,9 @@ Status EtcdWorkload::OnLeaseRefused(const Attempt& attempt, Lease& lease) {
 /// Forgets the lease once it has expired.
 Status EtcdWorkload::CheckLease(const Attempt& attempt, Lease& lease) {
   Clock& clock = attempt.step.client.runtime.clock;
-  const bool is_overdue = lease.term != 0 && attempt.step.cluster.LongestCalm(clock.Now() - lease.timed_since) >
-                                                 seconds(lease.ttl_s) + kLeaseExpiryDelayMax;
+  const Duration calm =
+      lease.term == 0 ? Duration() : attempt.step.cluster.LongestCalm(clock.Now() - lease.timed_since);
+  const Duration left_at_most = seconds(lease.ttl_s) + kLeaseExpiryDelayMax - calm;
   ORRERY_ASSIGN_OR_RETURN(const int64_t revision, Read(attempt, 0));
   const bool had_key = ledger_.known().at(revision).contains(LeasedKeyOf(lease.id));
   ORRERY_ASSIGN_OR_RETURN(const auto listed, Call<etcdserverpb::LeaseLeasesResponse>(
@@ -473,7 +474,9 @@ Status EtcdWorkload::CheckLease(const Attempt& attempt, Lease& lease) {
                                    "a lease has another time to live than its last renewal has promised"));
     const auto is_it = [&](const etcdserverpb::LeaseStatus& each) { return each.id() == lease.id; };
     ORRERY_RETURN_IF_ERROR(Require(std::ranges::any_of(listed.leases(), is_it), "a lease that exists is not listed"));
-    if (left.header().raft_term() == lease.term) return Require(!is_overdue, "an abandoned lease does not expire");
+    if (left.header().raft_term() == lease.term) {
+      return Require(seconds(left.ttl()) <= left_at_most, "an abandoned lease does not run out within its TTL");
+    }
     lease.term = left.header().raft_term();
     lease.timed_since = clock.Now();
     return Status::Ok();
