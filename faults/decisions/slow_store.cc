@@ -101,7 +101,7 @@ void TrySlowStore(Trial& trial) {
     // A phase ends when the verdict changes, so that relapses follow each other closely.
     const Fitness::Slowness first = verdict.slowness();
     for (uint64_t polls = 1 + random.Below(10); polls > 0 && verdict.slowness() == first; --polls) {
-      verdict.Look(milliseconds(passed_ms), own, pointers, milliseconds(late_ms));
+      verdict.Update(milliseconds(passed_ms), own, pointers, milliseconds(late_ms));
       trial.Note(fmt::format("  after {} ms with timers {} ms late: slowness {}", passed_ms, late_ms,
                              static_cast<int>(verdict.slowness())));
       history.Check(verdict, passed_ms, lag, others);
