@@ -21,6 +21,25 @@ Duration TunePdAttempt(Duration usual) {
   return timeout.Get();
 }
 
+/// A process of an earlier release says this whether or not it leads, or even is a member.
+bool LacksMethod(const Status& refusal) {
+  return refusal.code() == StatusCode::kVersionMismatch && refusal.message().starts_with("no rpc method");
+}
+
+/// Callers take a missing method for a cluster that cannot have the feature, so it counts only from a process that was
+/// the leader just before. Every release answers a request for a timestamp, and only when it leads. Suspends.
+Result<Bytes> CallLeader(Caller& caller, Router& members, const CallRequest& request, Deadline deadline) {
+  StoreId leader;
+  while (true) {
+    Result<Bytes> answer = caller.Call(members, request, deadline);
+    if (!LacksMethod(answer.status()) || members.Target() == leader) return answer;
+    const Result<Bytes> time =
+        caller.Call(members, {PdMethod::kTimestamps, EncodePd(TakeRequest{.count = 1})}, deadline);
+    if (time.code() == StatusCode::kTimeout) return time.status();
+    leader = members.Target();
+  }
+}
+
 }  // namespace
 
 PdClient::PdClient(Runtime& runtime, RpcClient& rpc, std::vector<StoreId> members)
@@ -30,7 +49,7 @@ PdClient::PdClient(Runtime& runtime, RpcClient& rpc, std::vector<StoreId> member
 
 Result<Bytes> PdClient::Ask(CallRequest request, Deadline deadline) {
   request.tune_timeout = TunePdAttempt;
-  Result<Bytes> answer = caller_.Call(router_, request, deadline);
+  Result<Bytes> answer = CallLeader(caller_, router_, request, deadline);
   const bool is_open = answer.code() == StatusCode::kTimeout || answer.code() == StatusCode::kUnknownOutcome;
   if (!is_open || !deadline.PassedAt(runtime_.clock.Now())) return answer;
   return answer.status().Wrap("the placement driver did not answer in time");

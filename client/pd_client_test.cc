@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "api/cluster_api.h"
@@ -36,10 +37,28 @@ class FailingPd final : public Node {
   RpcServer server_;
 };
 
+/// A member of the placement driver. One of an earlier release lacks the method for settings.
+class ReleasedPd final : public Node {
+ public:
+  ReleasedPd(Runtime& runtime, bool is_old, bool leads) : transport_(RpcEnvironment::Of(runtime)), server_(transport_) {
+    const auto answer = [leads](const RpcContext&, ByteView) {
+      return RpcReply(leads ? Status::Ok() : Status(StatusCode::kNotLeader, "scripted"));
+    };
+    server_.Register(PdMethod::kTimestamps, "scripted", answer);
+    if (!is_old) server_.Register(ClusterMethod::kSettings, "scripted", answer);
+  }
+  void RequestStop() override {}
+
+ private:
+  RpcTransport transport_;
+  RpcServer server_;
+};
+
 class PdTestCaller final : public Node {
  public:
-  PdTestCaller(Runtime& runtime, RpcMethod method, std::optional<StatusCode>& outcome)
-      : transport_(RpcEnvironment::Of(runtime)), rpc_(transport_), pd_(runtime, rpc_, {StoreId(1)}) {
+  PdTestCaller(Runtime& runtime, RpcMethod method, std::optional<StatusCode>& outcome,
+               std::vector<StoreId> members = {StoreId(1)})
+      : transport_(RpcEnvironment::Of(runtime)), rpc_(transport_), pd_(runtime, rpc_, std::move(members)) {
     caller_ = runtime.domain.Spawn("caller", [this, &runtime, method, &outcome] {
       outcome = pd_.Ask(method, "", Deadline::After(runtime.clock.Now(), seconds(5))).code();
     });
@@ -63,6 +82,28 @@ StatusCode OutcomeOfPdAnswers(const std::vector<StatusCode>& codes, RpcMethod me
   world.BootAll();
   world.RunUntil([&] { return outcome.has_value(); }, seconds(10));
   return outcome.value();
+}
+
+TEST_CASE("PdClient: only the leader can say that the placement driver lacks a method") {
+  for (const uint64_t old : {1, 2}) {
+    for (const uint64_t leader : {1, 2}) {
+      std::optional<StatusCode> outcome;
+      sim::World world({.choices = {.seed = 1}});
+      for (const uint64_t id : {1, 2}) {
+        world.AddNode(NodeId(id),
+                      [=](Runtime& runtime) { return std::make_unique<ReleasedPd>(runtime, id == old, id == leader); },
+                      {.has_engine = false});
+      }
+      const auto make_caller = [&](Runtime& runtime) {
+        return std::make_unique<PdTestCaller>(runtime, ClusterMethod::kSettings, outcome,
+                                              std::vector{StoreId(1), StoreId(2)});
+      };
+      world.AddNode(NodeId(3), make_caller, {.has_engine = false});
+      world.BootAll();
+      world.RunUntil([&] { return outcome.has_value(); }, seconds(10));
+      CHECK(outcome == (old == leader ? StatusCode::kVersionMismatch : StatusCode::kOk));
+    }
+  }
 }
 
 TEST_CASE("PdClient: a refusal of a later attempt does not deny the effect of an earlier one") {

@@ -100,7 +100,7 @@ Result<etcdcallpb::Reply> EtcdMember::Execute(etcdcallpb::Call& call, Deadline d
 Result<etcdcallpb::Reply> EtcdMember::Read(const etcdcallpb::Call& call, Deadline deadline) {
   const Result<Bytes> answer =
       parts_.pd.Ask({ClusterMethod::kEtcd, call.SerializeAsString(), MethodEffect::kRead}, deadline);
-  // While an earlier release is a member, no key can have been written.
+  // While an earlier release leads, no key can have been written.
   if (answer.code() == StatusCode::kVersionMismatch) return ReadEtcdLocally(call, EtcdState());
   if (!answer.ok()) return EtcdTimedOut();
   ORRERY_ASSIGN_OR_RETURN(etcdcallpb::Reply reply, ParseEtcdReply(*answer));
