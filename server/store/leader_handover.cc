@@ -19,6 +19,8 @@ constexpr Duration kHandoverInterval = milliseconds(250);
 constexpr Duration kUrgentInquiryTimeout = seconds(1);
 /// The store that asks may be the one whose links are slow.
 constexpr Duration kInquiryTimeout = seconds(4);
+/// A successor that has not taken over after this time makes way for another.
+constexpr Duration kTakeoverTimeout = seconds(1);
 constexpr uint64_t kCaughtUpEntries = 1024;
 
 bool IsUrgent(uint32_t rank) {
@@ -101,12 +103,13 @@ LeaderHandover::Candidates LeaderHandover::Ask(const std::set<StoreId>& stores) 
 }
 
 /// Null unless the candidates can elect it: a transfer that fails only adds to the outage.
-const RegionMember* LeaderHandover::Successor(const Peer& peer, const Candidates& candidates) const {
+const RegionMember* LeaderHandover::Successor(const Peer& peer, const Candidates& candidates,
+                                              const std::set<PeerId>& failed) const {
   const bool is_stalled = rank_ == kStalledRank;
   std::set<PeerId> electors;
   if (!is_stalled) electors.insert(peer.id());
   const RegionMember* best = nullptr;
-  std::tuple<uint32_t, uint64_t, size_t> best_cost;
+  std::tuple<bool, uint32_t, uint64_t, size_t> best_cost;
   for (const RegionMember& member : peer.region().members) {
     const auto found = candidates.find(member.life.store);
     if (found == candidates.end()) continue;
@@ -118,7 +121,7 @@ const RegionMember* LeaderHandover::Successor(const Peer& peer, const Candidates
     // A stalled leader's view of its followers stands still.
     if (!is_stalled && !(IsCaughtUp(peer, member.peer) && peer.IsInTouch(*progress))) continue;
     const uint64_t lacks = UINT64_MAX - progress->match.value();
-    const std::tuple cost(store.rank, lacks, store.handed);
+    const std::tuple cost(failed.contains(member.peer), store.rank, lacks, store.handed);
     if (best != nullptr && best_cost <= cost) continue;
     best = &member;
     best_cost = cost;
@@ -140,12 +143,22 @@ void LeaderHandover::Poll() {
   if (parts_.fitness.rank() < rank_) return;
   for (const RegionId region : due) {
     Peer* peer = parts_.store.Find(region);
-    const RegionMember* successor = peer != nullptr && peer->is_leader() ? Successor(*peer, candidates) : nullptr;
-    if (successor == nullptr) continue;
-    ++candidates.at(successor->life.store).handed;
-    attempts_[region].due = parts_.runtime.clock.Now() + kPause;
-    if (peer->TransferLeader(successor->peer).ok()) ORRERY_PROBE(parts_.runtime.probes, "server.leader.handed_over");
+    if (peer != nullptr && peer->is_leader()) HandOver(*peer, candidates, attempts_[region]);
   }
+}
+
+/// A stalled leader applies no change of members, so it may prefer a successor that has lost its vote meanwhile.
+void LeaderHandover::HandOver(Peer& peer, Candidates& candidates, Attempt& attempt) {
+  const Instant now = parts_.runtime.clock.Now();
+  const bool is_overdue = attempt.successor.valid() && now - attempt.chosen >= kTakeoverTimeout;
+  if (is_overdue) attempt.failed.insert(attempt.successor);
+  const RegionMember* successor = Successor(peer, candidates, attempt.failed);
+  if (successor == nullptr) return;
+  if (attempt.failed.contains(successor->peer)) attempt.failed.clear();  // Each has had its turn.
+  if (std::exchange(attempt.successor, successor->peer) != successor->peer || is_overdue) attempt.chosen = now;
+  ++candidates.at(successor->life.store).handed;
+  attempt.due = now + kPause;
+  if (peer.TransferLeader(successor->peer).ok()) ORRERY_PROBE(parts_.runtime.probes, "server.leader.handed_over");
 }
 
 }  // namespace orrery

@@ -46,6 +46,9 @@ class LeaderHandover {
   struct Attempt {
     Term term;
     Instant due;
+    PeerId successor = {};         ///< The target of the latest transfer in this term; invalid before the first.
+    Instant chosen = {};           ///< When `successor` became the target.
+    std::set<PeerId> failed = {};  ///< The targets that have not taken over in time. Others are preferred.
   };
   /// A store that could take leaderships: it has answered, and its disk works.
   struct Candidate {
@@ -58,7 +61,8 @@ class LeaderHandover {
   void Poll();
   std::vector<RegionId> DueRegions();
   Candidates Ask(const std::set<StoreId>& stores);
-  const RegionMember* Successor(const Peer& peer, const Candidates& candidates) const;
+  const RegionMember* Successor(const Peer& peer, const Candidates& candidates, const std::set<PeerId>& failed) const;
+  void HandOver(Peer& peer, Candidates& candidates, Attempt& attempt);
 
   const Parts parts_;
   uint32_t rank_ = 0;  ///< This store's leader rank at the last check.

@@ -223,6 +223,22 @@ TEST_CASE("Hanging disk: whichever store it is, writes and timestamps are back w
   }
 }
 
+TEST_CASE("Hanging disk: a leader hands over although it cannot apply the removal of its preferred successor") {
+  for (const uint64_t distance : {1, 2, 3}) {
+    CAPTURE(distance);
+    OperatedCluster test({.stores = 4, .founders = 4, .placement = false});
+    const StoreId leader = test.cluster.AwaitLeader();
+    const StoreId leaving((leader.value() + distance - 1) % 4 + 1);
+    test.cluster.world().SetDiskStuck(NodeIdOf(leader), true);
+    REQUIRE(test.cluster.Run([&](KvClient&, AdminClient& admin) {
+      CHECK_FALSE(admin.ChangeMembers({}, {leaving}, Deadline::After(test.cluster.Now(), milliseconds(500))).ok());
+    }));
+    test.Pass(seconds(8));
+    CHECK(test.cluster.Put("key", "value") == Status::Ok());
+    test.cluster.world().SetDiskStuck(NodeIdOf(leader), false);
+  }
+}
+
 TEST_CASE("Dead store: handing it leaderships for balance does not hold up writes") {
   for (const uint64_t store : {1, 2, 3}) {
     CAPTURE(store);
