@@ -138,7 +138,10 @@ bool StoreAgent::Register() {
                           .address = parts_.config.address,
                           .doors = parts_.config.doors,
                           .labels = parts_.config.placement.labels};
-  const uint32_t replicas = ShareOf(parts_.store).replicas;
+  // A store that has joined, but was never listed, has its replicas from an operator and not from a lost PD.
+  const bool was_never_listed =
+      std::ranges::count(parts_.known.stores, StoreAddress{.store = self.life.store, .address = ""}) > 0;
+  const uint32_t replicas = was_never_listed ? 0 : ShareOf(parts_.store).replicas;
   // Only adoption writes a file CLUSTER that names no members of the placement driver.
   const bool is_founder = parts_.known.drivers.empty() && !parts_.known.stores.empty();
   const Status registered = reporter_.Register(self, {.replicas = replicas, .is_founder = is_founder},
