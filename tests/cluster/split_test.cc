@@ -4,6 +4,7 @@
 #include "faults/cluster/client_host.h"
 #include "raft/core/codec.h"
 #include "raft/region/snapshot/snapshot_message.h"
+#include "raft/region/store/envelope.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "tests/cluster/cluster_fixture.h"
@@ -270,13 +271,14 @@ void BeginSnapshot(Cluster& cluster, ClusterId id, const Region& region, StoreId
   Bytes install;
   raft::EncodeMessage(
       {.from = sender.peer, .to = receiver.peer, .term = meta.term, .body = raft::InstallSnapshot{meta}}, install);
-  const Bytes chunk = EncodeSnapshotMessage({.cluster = id,
-                                             .from = sender.life,
-                                             .to = receiver.life,
-                                             .region = region.id,
-                                             .stream = 1,
-                                             .install = install,
-                                             .state_of = {.id = region.id, .epoch = region.epoch}});
+  const Bytes chunk = EncodeSnapshotMessage(
+      {.cluster = id,
+       .from = sender.life,
+       .to = receiver.life,
+       .region = region.id,
+       .stream = 1,
+       .install = install,
+       .state_of = {.id = region.id, .epoch = region.epoch, .begin = region.begin, .end = region.end}});
   cluster.world().RunInNode(NodeIdOf(from), [&](Runtime& runtime) {
     runtime.network.Send(Endpoint{NodeIdOf(to)}, Channel::kSnapshot, chunk);
   });
@@ -306,6 +308,43 @@ TEST_CASE("Split: a late snapshot from before it does not keep the child from re
   change_child({cluster.AsMember(third)}, {});
   CHECK(cluster.AwaitEqual({StoreId(1), StoreId(2), third}, child));
   CHECK(cluster.ProbeCount("region.snapshot.before_split") == 1);
+}
+
+TEST_CASE("Split: a child does not begin on a store where its parent still waits for a snapshot") {
+  const StoreId first(1);
+  const StoreId spare(4);
+  Cluster cluster({.stores = 4, .founders = 3});
+  REQUIRE(cluster.Initialise().ok());
+  const RegionMember sender = *AllRegions(cluster).at(0).region.MemberOn(first);
+  IdentifyResponse identity;
+  cluster.Run([&](KvClient&, AdminClient& admin) {
+    identity = admin.Identify(spare, Deadline::After(cluster.Now(), seconds(5))).value();
+  });
+  const RegionMember receiver{.peer = PeerId(2), .life = {spare, identity.incarnation}};
+  const auto region = [&](uint64_t id, ByteView begin, ByteView end, uint64_t version) {
+    Region made{.id = RegionId(id), .begin = Row(begin), .end = Row(end), .members = {sender, receiver}};
+    made.epoch.version = version;
+    return made;
+  };
+  const auto is_created = [&](const Region& introduced) {
+    const uint64_t before = cluster.ProbeCount("region.peer.created");
+    Bytes request;
+    raft::EncodeMessage({.from = sender.peer, .to = receiver.peer, .term = Term(2), .body = raft::HeartbeatRequest{}},
+                        request);
+    EnvelopeWriter envelope(identity.cluster, sender.life, receiver.life);
+    envelope.AddIntroduction(introduced, request);
+    cluster.world().RunInNode(NodeIdOf(first), [&](Runtime& runtime) {
+      runtime.network.Send(Endpoint{NodeIdOf(spare)}, Channel::kRaft, envelope.Take());
+    });
+    cluster.world().RunFor(milliseconds(100));
+    return cluster.ProbeCount("region.peer.created") > before;
+  };
+  cluster.simulated().SkipInvariants(true);  // These regions are made up.
+  REQUIRE(is_created(region(10, "a", "x", 5)));
+  BeginSnapshot(cluster, identity.cluster, region(10, "m", "x", 6), first, spare);
+  cluster.world().RunFor(milliseconds(100));
+  CHECK_FALSE(is_created(region(11, "a", "m", 6)));
+  CHECK(is_created(region(12, "x", "z", 6)));
 }
 
 TEST_CASE("Split: keys and ids that do not fit are refused, naming them") {

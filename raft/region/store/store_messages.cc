@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "raft/core/codec.h"
 #include "raft/region/peer_id.h"
 #include "raft/region/store/store.h"
@@ -136,7 +138,15 @@ bool Store::MayCreate(const Region& region, PeerId id) const {
     return false;
   }
   const auto tombstone = tombstones().find(region.id);
-  return tombstone == tombstones().end() || tombstone->second.peer < id;
+  if (tombstone != tombstones().end() && tombstone->second.peer >= id) return false;
+  // A waiting replica may claim less than it was introduced with, after a failed snapshot or a restart. A child that
+  // began here could keep out its parent's snapshot, which the parent's other voters may need to commit the split.
+  return std::ranges::none_of(peers_, [&region](const auto& entry) {
+    if (entry.second->initialised()) return false;
+    const Region& awaited = entry.second->region();
+    return awaited.epoch.version < region.epoch.version &&
+           RangesOverlap(awaited.begin, awaited.end, region.begin, region.end);
+  });
 }
 
 Peer* Store::CreatePeer(const Region& region, PeerId id) {
