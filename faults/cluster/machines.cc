@@ -177,6 +177,11 @@ std::unique_ptr<Node> Machines::StartSearch(StoreId machine, const StoreConfig& 
                                .refusal = own.sequence->refusal(),
                                .store = config.options,
                                .planned_id = site_.has_issued_ids ? StoreId() : machine};
+  // Releases before 0.3.0 do not describe their replicas, so only an operator can say that a lost disk is dispensable.
+  constexpr uint32_t kFirstDescribingVersion = 3;
+  if (shape_.mixed_releases && shape_.founding.version < kFirstDescribingVersion && own.wipes > 0) {
+    options.insisted = options.planned_id;
+  }
   for (uint32_t i = 0; i < shape_.stores; ++i) options.join.push_back(AddressOf(site_.machines[i]));
   return CreateDialingNode(
       runtime, *this, [this, &own, &runtime, options](joining::Dialer& dialer, RpcTransport& transport) {

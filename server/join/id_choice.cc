@@ -112,6 +112,10 @@ Status IdChoice::CheckMayReplace(StoreId store) {
     }
     const std::vector<std::string> obstacles = ObstaclesToStopping(findings, store, Departure::kFailure);
     if (!obstacles.empty()) obstacle = obstacles.front();
+    for (const StoreFindings& other : findings.stores) {
+      if (!other.reached.ok() || other.activity() != nullptr) continue;
+      obstacle = fmt::format("store {} runs a release that does not report its replicas", other.overview.store.value());
+    }
     return IsDispensable(findings, store, Departure::kFailure);
   };
   if (HoldsTwice({.runtime = line_.runtime, .store = nullptr, .rpc = line_.rpc, .pd = &pd_}, is_dispensable)) {
