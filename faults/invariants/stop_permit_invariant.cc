@@ -27,7 +27,8 @@ TrueGroups TrueGroupsOf(SimCluster& cluster) {
     TrueVoters& group =
         groups[id] = {.electorate = cluster.oracle().ElectorateOf(id), .conf_version = region.epoch.conf_version};
     for (const RegionMember& member : region.members) {
-      if (!IsAbsent(cluster.world(), member.life)) continue;
+      // A store's lost directory may linger as a learner while its new one already votes.
+      if (member.learner || !IsAbsent(cluster.world(), member.life)) continue;
       group.absent[member.life.store] = cluster.world().BootCount(NodeIdOf(member.life.store));
     }
   };
