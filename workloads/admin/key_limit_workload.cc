@@ -39,6 +39,11 @@ Status NoStoreAnswered() {
   return Status(StatusCode::kTimeout, "no store answered");
 }
 
+/// The number of the value that the write at `position` of the operation's burst stores.
+uint64_t BurstValue(const auto& step, uint64_t position) {
+  return ValueNumber(step.client.index, step.operation.ordinal) * kBurstWrites + position;
+}
+
 }  // namespace
 
 bool KeyLimitWorkload::Limit::MustBeAt(StoreId store, const ClusterObserver& cluster) const {
@@ -160,7 +165,7 @@ KeyLimitWorkload::Burst KeyLimitWorkload::SendBurst(Step& step, const Bytes& key
   context.mutable_region_epoch()->set_conf_ver(region.epoch.conf_version);
   std::map<uint64_t, RpcCall> calls;
   for (uint64_t i = 0; i < kBurstWrites; ++i) {
-    const uint64_t number = ValueNumber(step.client.index, step.operation.ordinal) * kBurstWrites + i;
+    const uint64_t number = BurstValue(step, i);
     request.set_value(MakeValue(number, options().value_bytes));
     calls[number] = CallStore(step.client, leader, StoreMethod::kRawPut, request.SerializeAsString());
   }
@@ -173,8 +178,6 @@ KeyLimitWorkload::Burst KeyLimitWorkload::SendBurst(Step& step, const Bytes& key
       burst.accepted.insert(number);
     } else if (is_answered && response.region_error().server_is_busy().backoff_ms() > 0) {
       burst.refused.insert(number);
-    } else {
-      burst.unanswered.insert(number);
     }
   }
   return burst;
@@ -188,9 +191,12 @@ Status KeyLimitWorkload::Exceed(Step& step, Limit& limit) const {
   const StoreId leader = routes.front().leader;
   const uint64_t duplicates = step.cluster.Duplicates();
   const Instant began = client.runtime.clock.Now();
+  // The operation may be cancelled during the burst, so each write counts as unanswered until its answer is known.
+  for (uint64_t i = 0; i < kBurstWrites; ++i) limit.unanswered.insert(BurstValue(step, i));
   const Burst burst = SendBurst(step, limit.key, routes.front().region, leader);
   if (!burst.accepted.empty()) limit.newest = burst.accepted;
-  limit.unanswered.insert(burst.unanswered.begin(), burst.unanswered.end());
+  for (const uint64_t number : burst.accepted) limit.unanswered.erase(number);
+  for (const uint64_t number : burst.refused) limit.unanswered.erase(number);
   // Twice the rate allows for clock drift, and the second request for a restart, which forgets the last admission.
   // A store admits the requests of a tenth of a second at once.
   const Duration took = client.runtime.clock.Now() - began;

@@ -48,7 +48,6 @@ class KeyLimitWorkload final : public AdminWorkload {
   struct Burst {
     std::set<uint64_t> accepted;
     std::set<uint64_t> refused;
-    std::set<uint64_t> unanswered;
   };
   /// Records that a store has acknowledged a limit, and then its removal.
   struct Removal {
