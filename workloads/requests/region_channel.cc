@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/methods.h"
 #include "client/kv_client.h"
 #include "client/transaction.h"
 #include "runtime/base/probe.h"
@@ -127,9 +128,15 @@ Result<StoreAnswer> RegionChannel::AskLeader(const ModelledMethod& method, Messa
     if (refusal.status.code() == StatusCode::kEpochNotMatch) sender_.regions().AskAnother();
     return refusal;
   };
-  const SendOutcome outcome = sender_.SendToRegion(
-      route, {.method = method.method, .encode = encode, .refusal_in = refusal_in, .patience = PatienceFor(request)},
-      deadline_);
+  // A client waits 30 s for each attempt at a read that may be long. An episode has few keys, and gives up sooner.
+  const bool may_be_long = FindMethod(RpcMethod(method.method).number())->timeouts == MethodTimeouts::kLongWork;
+  Clock& clock = client_.runtime.clock;
+  SendOutcome outcome;
+  do {
+    outcome = sender_.SendToRegion(
+        route, {.method = method.method, .encode = encode, .refusal_in = refusal_in, .patience = PatienceFor(request)},
+        may_be_long ? deadline_.Earlier(Deadline::After(clock.Now(), seconds(2))) : deadline_);
+  } while (may_be_long && outcome.status.code() == StatusCode::kTimeout && !deadline_.PassedAt(clock.Now()));
   delivery.had_unknown_attempt |= outcome.maybe_applied;
   // It may have waited for a lock of its own episode.
   if (outcome.status.ok() && PatienceFor(request) != Duration(0)) client_.idle_until = client_.runtime.clock.Now();
