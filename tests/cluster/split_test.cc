@@ -2,6 +2,7 @@
 
 #include "api/keys/keys.h"
 #include "faults/cluster/client_host.h"
+#include "faults/cluster/sim_cluster.h"
 #include "raft/core/codec.h"
 #include "raft/region/snapshot/snapshot_message.h"
 #include "raft/region/store/envelope.h"

@@ -136,6 +136,9 @@ std::string RedisExpiryCheck::Check(const RedisAnswer& reply) const {
     // A key must exist if it was just given a time. Only RESTORE may bring a hash whose fields have all expired.
     const bool must_exist = change != changes.end() && expected > 0 && name != "RESTORE";
     if (found == expected || (found == kExpiryOfAbsentKey && !must_exist)) continue;
+    // The option DB may name the present database, which this check does not know.
+    const bool is_copied_to_db = name == "COPY" && reply.number == 1 && FindOption("DB", 3) != 0;
+    if (is_copied_to_db && key == words_[2] && found == before_.at(words_[1])) continue;
     return fmt::format("the expiry {}, not {}, for {}", expected, found, Printable(key));
   }
   return "";
