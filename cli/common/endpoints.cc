@@ -48,7 +48,8 @@ Status IdentifyEndpoints(Runtime& runtime, joining::Dialer& dialer, const std::v
   const Result<ClusterId> common = joining::CommonCluster(endpoints, greetings);
   ORRERY_RETURN_IF_ERROR(common.status().Wrap("--endpoints"));
   if (!common->valid()) {
-    const std::string reasons = "no store answers at --endpoints" + joining::DescribeAbsentees(endpoints, greetings);
+    const std::string reasons =
+        "no store answers at --endpoints as a member of a cluster" + joining::DescribeAbsentees(endpoints, greetings);
     if (!joining::IsAnyRefused(greetings)) return {StatusCode::kUnavailable, reasons};
     return {StatusCode::kWrongTarget, reasons + "; " + joining::kCertificateRemedy};
   }
@@ -80,7 +81,8 @@ void DiscoverStores(Runtime& runtime, RpcClient& rpc, Deadline deadline, Cluster
   const Bytes regions =
       caller.CallOnce(first, {KvMethod::kRegions, Encode(RegionsRequest())}, deadline).ToResult().value_or(Bytes());
   const RegionsResponse local = Decode<RegionsResponse>(regions).value_or(RegionsResponse());
-  const Result<PdOverview> overview = PdClient(runtime, rpc, asked).Overview(deadline);
+  PdClient pd(runtime, rpc, asked);
+  const Result<PdOverview> overview = pd.Overview(deadline);
   if (overview.ok()) {
     for (const StoreOverview& store : overview->stores) {
       if (store.condition() != StoreCondition::kTombstone) add(store.store, store.address);
@@ -88,7 +90,11 @@ void DiscoverStores(Runtime& runtime, RpcClient& rpc, Deadline deadline, Cluster
   } else {
     for (const StoreAddress& store : local.stores) add(store.store, store.address);
   }
-  for (const ClusterStore& store : cluster.stores) cluster.placement.members.push_back(store.id);
+  // Clients try the members in this order, and would lose an attempt's time to one that stands still.
+  cluster.placement.members = {overview.ok() ? pd.believed_leader() : first};
+  for (const ClusterStore& store : cluster.stores) {
+    if (!cluster.placement.Has(store.id)) cluster.placement.members.push_back(store.id);
+  }
 }
 
 }  // namespace orrery::cli

@@ -9,6 +9,7 @@ import os
 import re
 import shlex
 import shutil
+import signal
 import socket
 import ssl
 import subprocess
@@ -323,6 +324,20 @@ class Directories(JoiningCase):
         self.assertTrue(cluster.ctl("upgrade", "status")["finalized"])
         self.assertEqual(cluster.ctl("config", "show")["adapt_raw"], "true")
         self.assertEqual([mark.exists() for mark in marks], [False, False])
+
+
+class Endpoints(JoiningCase):
+    def test_a_paused_store_costs_commands_no_attempt(self):
+        for machine in range(3):
+            self.boot(machine)
+        self.ctl("init")
+        first = next(machine for machine in range(3) if self.id_of(machine) == 1)
+        others = ",".join(self.hosts[machine] for machine in range(3) if machine != first)
+        self.processes[first].send_signal(signal.SIGSTOP)
+        self.addCleanup(self.processes[first].send_signal, signal.SIGCONT)
+        # One attempt at the paused store would take longer than the whole command may.
+        command = ["ctl", "tso", "--endpoints", others, "--timeout", 0.9]
+        self.until("a command gets a timestamp", lambda: self.attempt(*command).exit_code == 0)
 
 
 class Values(JoiningCase):
