@@ -26,7 +26,8 @@ UnknownLaw::Sight OutcomeWatch::SightOf(ClientHost& node) const {
   return {.clock = node.runtime().clock.Now(),
           .left = cluster_.world().MessagesLeft(ProcessOf(node)) + node.tikv_requests(),
           .waits = cluster_.world().MessagesWait(ProcessOf(node)),
-          .forgotten = node.tap().forgotten_answers()};
+          .forgotten = node.tap().forgotten_answers(),
+          .timeouts = node.rpc().counts().timeouts};
 }
 
 UnknownLaw::Write OutcomeWatch::Begin(ClientHost& node, Duration timeout) const {

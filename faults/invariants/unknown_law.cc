@@ -13,7 +13,7 @@ double Seconds(Duration span) {
 
 std::optional<UnknownLaw::Needless> UnknownLaw::OnUnknown(const Write& write, const Sight& ended) {
   const Duration took = ended.clock - write.begun.clock;
-  if (ended.left == write.begun.left && !ended.waits) {
+  if (ended.left == write.begun.left && !ended.waits && ended.timeouts == write.begun.timeouts) {
     return Needless{"unsent", fmt::format("after {:.3f} s, in which no message left its process", Seconds(took))};
   }
   if (took < write.timeout && ended.forgotten == write.begun.forgotten) {

@@ -12,8 +12,8 @@ namespace orrery::faults {
 /// of histories minds a needless one, which only allows more. Judged for each write whose outcome a client has called
 /// unknown; broken as "needless-unknown", of the kind
 ///
-///   unsent  no message had left the client's process since the write began, and none waits for a connection: it
-///           certainly had no effect, and will have none
+///   unsent  no message had left the client's process since the write began, and none waits for a connection or did
+///           so until its call timed out: it certainly had no effect, and will have none
 ///   early   the client gave up before the write's deadline: asked again the stores would have told, for they remember
 ///           a session for longer than a run lasts, and none has answered that it has forgotten a transaction
 ///
@@ -26,6 +26,7 @@ class UnknownLaw {
     uint64_t left = 0;       ///< How many messages may have left it: World::MessagesLeft.
     bool waits = false;      ///< One may leave it yet: World::MessagesWait.
     uint64_t forgotten = 0;  ///< AnswerTap::forgotten_answers.
+    uint64_t timeouts = 0;   ///< How many of its calls have ended without an answer or a failed connection.
   };
   /// A write under way.
   struct Write {

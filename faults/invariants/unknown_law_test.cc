@@ -26,6 +26,9 @@ TEST_CASE("UnknownLaw: a write of which nothing has left had no effect") {
   UnknownLaw::Sight waits = At(seconds(15), 7);
   waits.waits = true;
   CHECK(KindOf(UnknownLaw::OnUnknown(write, waits)).empty());
+  UnknownLaw::Sight timed_out = At(seconds(15), 7);
+  timed_out.timeouts = 1;
+  CHECK(KindOf(UnknownLaw::OnUnknown(write, timed_out)).empty());
 }
 
 TEST_CASE("UnknownLaw: before the deadline there is no reason to give up") {
