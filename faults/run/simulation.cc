@@ -326,8 +326,11 @@ class Simulation {
     if (outcome == RunOutcome::kTimeLimit) {
       NoProgress(phase, complaint);
     } else {
+      const std::string cause = outcome == RunOutcome::kEventBudget
+                                    ? fmt::format(", because the run has reached events_max = {}", plan_.events_max)
+                                    : "";
       Fail({ExitCode::kLiveness, std::string(RunOutcomeName(outcome)), std::string(phase),
-            fmt::format("{}\n{}", complaint, world_.Describe())});
+            fmt::format("{}{}\n{}", complaint, cause, world_.Describe())});
     }
     return false;
   }

@@ -195,7 +195,7 @@ class PlaceSearch {
                                      : "run `orrery ctl init --endpoints` once if the cluster is new, and otherwise "
                                        "check --join and that the data directory is mounted";
       return Status(StatusCode::kUnavailable,
-                    fmt::format("the data directory is empty, and no store answers at --join ({}): {}",
+                    fmt::format("the data directory is empty, and --join leads to no founded cluster ({}): {}",
                                 DescribeAbsentees(options_.join, greetings).substr(2), remedy));
     }
     seen_ = *cluster;
