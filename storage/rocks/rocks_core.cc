@@ -244,33 +244,10 @@ Status RocksCore::Apply(const WriteBatch& batch) {
   return WriteStatus(FromRocks(written), "write");
 }
 
-/// A write first replaces every full write buffer. If the first replacement fails to begin a new log, RocksDB 7.8 keeps
-/// its references to the other full families, and a build with assertions then aborts when it closes. A flush has no
-/// such fault, and leaves the log empty, so that the replacements which follow need no new one and cannot fail.
-rocksdb::Status RocksCore::BeginLogBeforeBuffersFill(WalUse wal_use) {
-  if (is_wal_empty || !job_errors->First().ok()) return rocksdb::Status::OK();
-  constexpr uint64_t kBufferBytesMin = uint64_t{64} << 10;  // RocksDB raises smaller sizes to this.
-  const uint64_t nearly_full = std::max(options.write_buffer_bytes, kBufferBytesMin) / 8 * 7;
-  // Writes that bypass the log leave it empty, so an early flush ends these checks for good.
-  int tolerated = wal_use == WalUse::kThrough ? 1 : 0;
-  for (int number = 0; number < kColumnFamilyCount; ++number) {
-    const auto family = static_cast<ColumnFamily>(number);
-    if (Property(family, rocksdb::DB::Properties::kCurSizeActiveMemTable) < nearly_full || tolerated-- > 0) continue;
-    rocksdb::FlushOptions flush;
-    flush.wait = false;
-    flush.allow_write_stall = true;
-    const rocksdb::Status flushed = db->Flush(flush, Handle(family));
-    is_wal_empty = flushed.ok();
-    return flushed.IsTryAgain() ? rocksdb::Status::Incomplete() : flushed;
-  }
-  return rocksdb::Status::OK();
-}
-
 rocksdb::Status RocksCore::Write(const WriteBatch& batch, WalUse wal_use) {
   ORRERY_ASSERT((wal_use == WalUse::kThrough) == (log == &wal));
   if (batch.empty()) return rocksdb::Status::OK();
-  if (rocksdb::Status begun = BeginLogBeforeBuffersFill(wal_use); !begun.ok()) return begun;
-  is_wal_empty &= wal_use == WalUse::kBypass;
+  if (rocksdb::Status ready = wal.PrepareWrite(wal_use == WalUse::kThrough); !ready.ok()) return ready;
   rocksdb::WriteOptions write;
   write.no_slowdown = true;  // Else a full buffer would put the loop to sleep.
   write.disableWAL = wal_use == WalUse::kBypass;

@@ -91,9 +91,6 @@ struct RocksCore {
   enum class WalUse { kThrough, kBypass };
   /// Puts rows into RocksDB, through its write-ahead log or past it. Inside RocksDB, on the loop.
   rocksdb::Status Write(const WriteBatch& batch, WalUse wal_use);
-  /// Starts a flush, and with it a new write-ahead log, if the next write might replace several write buffers. Inside
-  /// RocksDB, on the loop.
-  rocksdb::Status BeginLogBeforeBuffersFill(WalUse wal_use);
   /// Makes everything applied so far durable. Suspends.
   Status Sync(Lane lane);
   /// Apply, with retries while memory is full, and Sync. Suspends.
@@ -168,7 +165,6 @@ struct RocksCore {
   Task compaction_pause;
   Task maintenance;
   uint64_t reclaims = 0;            ///< As Engine::Reclaims.
-  bool is_wal_empty = false;        ///< True if the newest write-ahead log is known to hold no record.
   bool compacts_deletions = false;  ///< The next round of maintenance looks for tables of deletions.
 };
 

@@ -171,8 +171,7 @@ Status BeginBoot(RocksCore& core) {
   batch.Put(ColumnFamily::kMeta, kBootKey, EncodeNumber(core.boot));
   rocksdb::WriteBatch rocks(batch.Encoded());
   rocks.PutLogData(core.marker.Next()).PermitUncheckedError();
-  core.BeginLogBeforeBuffersFill(RocksCore::WalUse::kThrough).PermitUncheckedError();  // The write meets any error.
-  core.is_wal_empty = false;
+  core.wal.PrepareWrite(true).PermitUncheckedError();  // The write meets any error again.
   ORRERY_RETURN_IF_ERROR(FromRocks(core.db->Write(rocksdb::WriteOptions(), &rocks)));
   ORRERY_ASSIGN_OR_RETURN(const WalMarker::Position position, core.marker.Here(*core.db));
   ORRERY_RETURN_IF_ERROR(FromRocks(core.db->SyncWAL()));

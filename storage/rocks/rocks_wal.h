@@ -24,8 +24,16 @@ class RocksWal final : public RocksLog {
   bool has_garbage() const override { return false; }
   void AddFigures(std::vector<EngineFigure>& /*figures*/) const override {}
 
+  /// Precedes every write into RocksDB, also one that is not `logged`. Starts a flush, and with it a new log, if the
+  /// write might replace several write buffers. Incomplete if writes are stalled. Inside RocksDB, by its only writer.
+  rocksdb::Status PrepareWrite(bool logged);
+
  private:
+  /// Starts the flush of a nearly full write buffer, if there are more than `tolerated` of them.
+  rocksdb::Status FlushFullBuffer(int tolerated);
+
   RocksCore& core_;
+  bool is_empty_ = false;  ///< True if the newest log is known to hold no record.
 };
 
 }  // namespace orrery
