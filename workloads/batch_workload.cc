@@ -25,13 +25,6 @@ bool MayBeDivided(const WorkloadClient& client, const Bytes& group) {
          client.observer->HadBorderIn(RowOfGroup(group, 0), RowOfGroup(group, kGroupSize - 1));
 }
 
-/// No region takes the batch of a group that a split has divided. Suspends.
-bool SpansRegions(WorkloadClient& client, const Bytes& group, Deadline deadline) {
-  const Result<std::vector<KnownRegion>> regions =
-      client.kv.Regions(RowOfGroup(group, 0), RowOfGroup(group, kGroupSize - 1) + '\0', deadline);
-  return regions.ok() && regions->size() > 1;
-}
-
 /// A scan has one snapshot for each region, and between two of them the regions may merge and take a batch. So a scan
 /// of several regions counts once the next one confirms it; values are unique. Suspends.
 Result<ScanResponse> ScanAtOneMoment(KvClient& kv, const Bytes& group, bool reverse, Deadline deadline) {
@@ -76,9 +69,8 @@ void BatchWorkload::Write(WorkloadClient& client, const Operation& operation) {
   }
   Recorder::Pending pending(recorder(), client, writes);
   const Status status = client.kv.PutTogether(std::move(batch), OperationDeadline(client));
-  if (status.code() == StatusCode::kUnknownOutcome && client.pd != nullptr) {
-    client.cannot_retry = SpansRegions(client, Key(kPrefix, group), OperationDeadline(client));
-  }
+  // No region takes the batch of a group that a split has divided.
+  client.cannot_retry = status.code() == StatusCode::kUnknownOutcome && MayBeDivided(client, Key(kPrefix, group));
   if (status.code() == StatusCode::kInvalidArgument && MayBeDivided(client, Key(kPrefix, group))) {
     return pending.Refused(RefusalCause::kRegionBorder);
   }
