@@ -115,6 +115,28 @@ TEST_CASE("Can-stop: it does not agree if the placement driver's leader has fail
   CHECK_FALSE(ObstaclesToStopping(findings, StoreId(2)).empty());
 }
 
+TEST_CASE("Can-stop: a region that the placement driver does not list yet hides none without a leader") {
+  ClusterFindings findings{.has_pd = true, .pd_leader = StoreId(3), .regions = {RegionOverview(), RegionOverview()}};
+  for (uint64_t id = 1; id <= 3; ++id) {
+    findings.stores.push_back({.overview = {.store = StoreId(id)}, .process = clusterpb::ProcessInfo()});
+    findings.stores.back().process->mutable_fitness();
+  }
+  const auto report = [&](uint64_t store, std::initializer_list<uint64_t> voters) -> clusterpb::ReplicaSet& {
+    clusterpb::ReplicaSet& set = *findings.stores.at(store - 1).process->mutable_activity()->add_replica_sets();
+    set.set_regions(1);
+    for (const uint64_t voter : voters) set.add_voters()->set_store(voter);
+    return set;
+  };
+  clusterpb::ReplicaSet& driver = report(3, {1, 2, 3});
+  driver.set_led(true);
+  driver.set_placement_driver(true);
+  for (const uint64_t leader : {1, 3}) report(leader, {1, 2, 3}).set_led(true);
+  report(1, {1, 2}).set_first_region(7);
+  CHECK(ObstaclesToStopping(findings, StoreId(2)).empty());  // That may be a replica which was removed.
+  report(2, {1, 2}).set_first_region(7);
+  CHECK_FALSE(ObstaclesToStopping(findings, StoreId(2)).empty());
+}
+
 /// Store 3 restarts with recorded damage while store 2 may stop. Unless `is_known`, no store hears of the maintenance.
 std::string VerdictOnRepairInMaintenance(bool is_known) {
   sim::WorldOptions options;

@@ -40,6 +40,24 @@ void AddRegionsOfOldStores(const ClusterFindings& findings, std::vector<RegionGr
   }
 }
 
+/// Whether the group's first region lacks a leader for certain: no leader reports these voters, and a majority of them
+/// have no leader for that region, or do not answer. A replica that is merely cut off or removed is alone in that.
+bool IsConfirmedLeaderless(const ClusterFindings& findings, const RegionGroup& group,
+                           const std::vector<RegionGroup>& led) {
+  const auto has_same_voters = [&](const RegionGroup& other) {
+    return !other.placement_driver && other.voters == group.voters;
+  };
+  const auto confirms = [&](StoreId voter) {
+    const StoreFindings* store = findings.Find(voter);
+    if (store == nullptr || store->activity() == nullptr) return store != nullptr && !store->reached.ok();
+    return std::ranges::any_of(store->activity()->replica_sets(), [&](const clusterpb::ReplicaSet& set) {
+      return !set.led() && RegionId(set.first_region()) == group.first;
+    });
+  };
+  return !group.placement_driver && std::ranges::none_of(led, has_same_voters) &&
+         2 * static_cast<size_t>(std::ranges::count_if(group.voters, confirms)) > group.voters.size();
+}
+
 }  // namespace
 
 std::string RegionGroup::Name() const {
@@ -67,6 +85,12 @@ ReplicaCensus CountReplicas(const ClusterFindings& findings) {
   // A replica that is cut off, or was removed without its knowledge, has no leader although its region has one.
   const bool knows_regions = findings.has_pd ? findings.pd_reached.ok() : led > 0;
   if (knows_regions && findings.regions.size() > led) census.leaderless = findings.regions.size() - led;
+  // Regions that were split off a moment ago are led but not listed, and can hide as many that lack a leader.
+  for (const auto& [key, group] : leaderless) {
+    if (knows_regions && census.leaderless == 0 && IsConfirmedLeaderless(findings, group, census.groups)) {
+      census.leaderless = group.regions;
+    }
+  }
   for (auto& [key, group] : leaderless) {
     if (group.placement_driver ? findings.pd_reached.ok() : knows_regions && census.leaderless == 0) continue;
     if (!group.placement_driver && !knows_regions) census.leaderless += group.regions;
