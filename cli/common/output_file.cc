@@ -6,7 +6,6 @@
 
 #include <cerrno>
 #include <system_error>
-#include <tuple>
 
 #include "api/kv_api.h"
 #include "cli/common/output.h"
@@ -45,8 +44,6 @@ Status WriteOutputFile(const std::string& path, std::string_view content, DataSo
   struct stat found = {};
   if (!file.valid() || ::fstat(file.get(), &found) != 0) return Unwritable(path);
   const bool is_regular = S_ISREG(found.st_mode);
-  // This fails for another user's file, and on a file system without permissions.
-  if (is_regular) std::ignore = ::fchmod(file.get(), 0600);
   while (!content.empty()) {
     const ssize_t written = ::write(file.get(), content.data(), content.size());
     if (written < 0 && errno == EINTR) continue;

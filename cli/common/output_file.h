@@ -17,9 +17,8 @@ enum class DataSource : uint8_t { kPlain, kEncrypted };
 /// flags too, and --endpoints needs no file. Suspends for at most a second.
 DataSource SourceOf(Session& session);
 
-/// The one way in which a command writes a file that the user has named. Replaces the content, and leaves a regular
-/// file with mode 0600 if the caller may change its mode. Warns if the source is encrypted. kIoError names the file.
-/// Blocks.
+/// The one way in which a command writes a file that the user has named. Replaces the content. A new file gets mode
+/// 0600, and an existing one keeps its mode. Warns if the source is encrypted. kIoError names the file. Blocks.
 Status WriteOutputFile(const std::string& path, std::string_view content, DataSource source);
 
 /// Says on standard error that `place` holds encrypted data in plain text.

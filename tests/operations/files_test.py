@@ -60,8 +60,6 @@ class Modes(FilesCase):
             cluster.found("--log-file", out / "logs/store", "--slow-log-file", out / "slow")
             cluster.run("kv", "put", "k", "v")
             online, offline = ["--config", cluster.config], self.with_key if settings else []
-            (out / "survey").touch()
-            (out / "survey").chmod(0o644)
             self.tool("ctl", "diagnostics", out / "diagnostics", *online)
             self.tool("backup", "create", out / "backups", *online)
             said = [self.tool("kv", "get", "k", "--file", out / "value", *online),
