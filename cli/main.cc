@@ -19,6 +19,7 @@
 #include "cli/recover/command.h"
 #include "cli/redis_import/command.h"
 #include "runtime/base/escape.h"
+#include "runtime/command_line.h"
 #include "server/version.h"
 #include "txn/coprocessor/blacklist.h"
 
@@ -117,7 +118,7 @@ int main(int argc, char** argv) {
   orrery::recovery::AddRecoverCommand(app, action);
   orrery::cli::AddCompletionCommand(app, action);
   try {
-    app.parse(argc, argv);
+    orrery::ParseCommandLine(app, argc, argv);
   } catch (const CLI::ParseError& error) {
     const std::string unknown = error.get_exit_code() == 0 ? "" : UnknownCommand(app, argc, argv);
     if (!unknown.empty()) {

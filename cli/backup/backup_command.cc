@@ -1,7 +1,6 @@
 #include <sys/resource.h>
 
 #include <CLI/CLI.hpp>
-#include <cmath>
 #include <nlohmann/json.hpp>
 #include <thread>
 
@@ -395,8 +394,6 @@ void AddFollow(CLI::App& noun, const BackupArgumentsPtr& arguments, Action& acti
       AddClusterCommand(noun, arguments, "follow", "Store a cluster's changes, for `orrery restore --to`");
   follow->add_option("--interval", arguments->interval_seconds, "Seconds between two writes to the location")
       ->check(CLI::Range(0.1, 600.0))
-      ->check(
-          [](const std::string& word) { return std::isnan(std::strtod(word.c_str(), nullptr)) ? "not a number" : ""; })
       ->capture_default_str();
   follow
       ->add_option("--hold", arguments->follow_hold_seconds,

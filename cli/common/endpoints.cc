@@ -7,6 +7,7 @@
 #include "client/caller.h"
 #include "client/pd_client.h"
 #include "runtime/address_book.h"
+#include "runtime/base/user_text.h"
 #include "runtime/runtime.h"
 
 namespace orrery::cli {
@@ -30,9 +31,10 @@ std::string WithDefaultPort(const std::string& address, int port) {
 }
 
 Result<std::vector<std::string>> ParseStoreAddresses(const std::string& list) {
-  if (list.empty()) return Status(StatusCode::kInvalidArgument, "is empty");
+  const std::vector<std::string> words = ReadList(list);
+  if (words.empty()) return Status(StatusCode::kInvalidArgument, "is empty");
   std::vector<std::string> addresses;
-  for (const std::string& word : CLI::detail::split(list, ',')) {
+  for (const std::string& word : words) {
     const std::string address = WithDefaultPort(word);
     if (const std::string wrong = AddressCheck()(address); !wrong.empty()) {
       return Status(StatusCode::kInvalidArgument, wrong);

@@ -4,7 +4,6 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <cmath>
 
 #include "cli/common/certificate_files.h"
 #include "cli/common/checks.h"
@@ -291,10 +290,8 @@ void AddSessionOptions(CLI::App& command, SessionOptions& options) {
   }
   command.add_option("--user", options.user, "User to authenticate as; overrides cluster_tls.user");
   command.add_option("--timeout", options.timeout_seconds, "Seconds to wait for an answer")
+      ->check(NotEmptyCheck())
       ->check(CLI::Range(0.1, 86400.0))
-      ->check([](const std::string& word) {
-        return std::isnan(std::strtod(word.c_str(), nullptr)) || word.empty() ? "not a number" : "";
-      })
       ->capture_default_str();
   command
       .add_option_function<std::string>(

@@ -217,7 +217,6 @@ void AddWatchCommand(CLI::App& app, Action& action) {
       ->add_option_function<uint32_t>(
           "--redis", [arguments](uint32_t database) { arguments->scope.redis_database = database; },
           "The keys of this Redis database, 0 to 15")
-      ->type_name("DB")
       ->check(CLI::Range(0, 15));
   watch->add_flag("--raw", arguments->raw)->group("");  // Only to say why it is refused.
   watch->add_flag("--snapshot", arguments->snapshot, "Begin with all keys as they are");

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <regex>
 #include <sstream>
 #include <string_view>
 #include <utility>
@@ -12,6 +13,7 @@
 #include "cli/common/endpoints.h"
 #include "cli/common/environment.h"
 #include "cli/common/input_file.h"
+#include "runtime/base/user_text.h"
 #include "server/redis/cluster/door_name.h"
 #include "server/table_reader.h"
 
@@ -27,36 +29,6 @@ Status WrongSetting(std::string message) {
   return {StatusCode::kInvalidArgument, std::move(message)};
 }
 
-std::string WithoutBlanks(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r";
-  text.remove_prefix(std::min(text.size(), text.find_first_not_of(kBlanks)));
-  return std::string(text.substr(0, text.find_last_not_of(kBlanks) + 1));
-}
-
-/// Splits at each of `separators` that is not within quotes, and leaves out empty parts.
-std::vector<std::string> SplitVariable(std::string_view text, std::string_view separators) {
-  std::vector<std::string> parts(1);
-  char quote = 0;
-  bool is_escaped = false;
-  for (const char c : text) {
-    if (quote == 0 && separators.find(c) != std::string_view::npos) {
-      parts.emplace_back();
-      continue;
-    }
-    parts.back() += c;
-    if (std::exchange(is_escaped, false)) continue;
-    is_escaped = quote == '"' && c == '\\';
-    if (c == quote) {
-      quote = 0;
-    } else if (quote == 0 && (c == '"' || c == '\'')) {
-      quote = c;
-    }
-  }
-  for (std::string& part : parts) part = WithoutBlanks(part);
-  std::erase(parts, "");
-  return parts;
-}
-
 Status ReadEnvironment(StoreArguments& arguments) {
   const auto fill = [](std::string& value, const char* variable) {
     if (value.empty()) value = EnvironmentValue(variable);
@@ -68,13 +40,13 @@ Status ReadEnvironment(StoreArguments& arguments) {
   if (const std::string& local = arguments.listen_address; !local.empty() && !WrongAddress(local).empty()) {
     return WrongSetting("ORRERY_LISTEN_ADDRESS: " + WrongAddress(local));
   }
-  const std::vector<std::string> settings = SplitVariable(EnvironmentValue("ORRERY_SET"), ";\n");
+  const std::vector<std::string> settings = ReadList(EnvironmentValue("ORRERY_SET"), ";\n");
   arguments.settings.insert(arguments.settings.begin(), settings.begin(), settings.end());
-  std::vector<std::string> labels = SplitVariable(EnvironmentValue("ORRERY_LABELS"), ",");
+  std::vector<std::string> labels = ReadList(EnvironmentValue("ORRERY_LABELS"));
   // A template may fill in a zone that the machine does not have.
   std::erase_if(labels, [](const std::string& label) { return label.ends_with('='); });
   arguments.labels.insert(arguments.labels.begin(), labels.begin(), labels.end());
-  const std::string rejoin = EnvironmentValue("ORRERY_REJOIN");
+  const std::string rejoin(Trimmed(EnvironmentValue("ORRERY_REJOIN")));
   if (!rejoin.empty() && rejoin != "true" && rejoin != "false") {
     return WrongSetting(fmt::format("ORRERY_REJOIN is \"{}\": set it to true or false", Printable(rejoin)));
   }
@@ -135,9 +107,20 @@ toml::table& SectionOf(toml::table& root, std::string_view section) {
   return *root.emplace<toml::table>(section).first->second.as_table();
 }
 
+/// Returns the key of a setting that follows a separator within `value`, unless that is quoted as a whole; else empty.
+std::string SettingWithin(const std::string& value) {
+  const bool is_quoted = value.size() > 1 && (value.front() == '"' || value.front() == '\'') &&
+                         value.find(value.front(), 1) == value.size() - 1;
+  const std::string sections = "(?:auth|cluster_tls|encryption|limits|placement|raft|redis|storage|tls)";
+  const std::regex setting(R"((?:[,;\n]\s{0,64}(name)|[,;\s]()" + sections + R"(\.\w{1,64}))\s{0,64}=)");
+  std::smatch found;
+  if (is_quoted || !std::regex_search(value, found, setting)) return "";
+  return found[1].str() + found[2].str();
+}
+
 Status ApplySetting(const std::string& setting, toml::table& root) {
   const size_t equals = setting.find('=');
-  const std::string key = WithoutBlanks(std::string_view(setting).substr(0, equals));
+  const std::string key(Trimmed(std::string_view(setting).substr(0, equals)));
   if (equals == std::string::npos || key.empty()) {
     return WrongSetting(fmt::format("--set \"{}\" is not KEY=VALUE, such as auth.required=true", Printable(setting)));
   }
@@ -154,7 +137,13 @@ Status ApplySetting(const std::string& setting, toml::table& root) {
   }
   toml::table& table = dot == std::string::npos ? root : SectionOf(root, first);
   const std::string name = dot == std::string::npos ? key : key.substr(dot + 1);
-  const std::string text = WithoutBlanks(std::string_view(setting).substr(equals + 1));
+  const std::string text(Trimmed(std::string_view(setting).substr(equals + 1)));
+  if (const std::string later = SettingWithin(text); !later.empty()) {
+    return WrongSetting(
+        fmt::format("--set {}: the value seems to contain the setting {}: give each its own --set, or "
+                    "separate them with ; in ORRERY_SET, or put the value in quotes if it is one",
+                    Printable(key), later));
+  }
   const Result<toml::table> parsed = ParseToml("value = " + text, "");
   if (parsed.ok() && parsed->size() == 1) {
     parsed->get("value")->visit([&](const auto& value) { table.insert_or_assign(name, value); });

@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "runtime/base/assert.h"
+#include "runtime/base/user_text.h"
 
 namespace orrery::faults {
 namespace {
@@ -14,10 +15,10 @@ constexpr double kFirstGuessSeconds = 1;
 
 Result<ScenarioShare> ParseShare(std::string_view word) {
   const size_t colon = word.rfind(':');
-  ScenarioShare share{.scenario = std::string(word.substr(0, colon))};
+  ScenarioShare share{.scenario = std::string(Trimmed(word.substr(0, colon)))};
   if (share.scenario.empty()) return Status(StatusCode::kInvalidArgument, "a scenario without a name");
   if (colon == std::string_view::npos) return share;
-  const std::string_view weight = word.substr(colon + 1);
+  const std::string_view weight = Trimmed(word.substr(colon + 1));
   const auto [end, error] = std::from_chars(weight.data(), weight.data() + weight.size(), share.weight);
   if (error != std::errc() || end != weight.data() + weight.size() || !std::isfinite(share.weight) ||
       share.weight <= 0) {

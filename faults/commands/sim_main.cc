@@ -23,6 +23,8 @@
 #include "faults/shrink/shrink_command.h"
 #include "faults/view/view_command.h"
 #include "raft/core/explorer/explore_command.h"
+#include "runtime/base/user_text.h"
+#include "runtime/command_line.h"
 #include "server/version.h"
 #include "sim/exit_codes.h"
 #include "sim/interpose/interpose.h"
@@ -62,12 +64,12 @@ Result<std::pair<uint64_t, uint64_t>> ParseSeeds(const std::string& text) {
   const size_t dots = text.find("..");
   const std::string low = text.substr(0, dots);
   const std::string high = dots == std::string::npos ? low : text.substr(dots + 2);
-  uint64_t first = 0;
-  uint64_t last = 0;
-  if (!CLI::detail::lexical_cast(low, first) || !CLI::detail::lexical_cast(high, last) || first > last) {
+  const std::optional<uint64_t> first = ReadWholeNumber(low);
+  const std::optional<uint64_t> last = ReadWholeNumber(high);
+  if (!first || !last || *first > *last) {
     return Status(StatusCode::kInvalidArgument, "--seeds: \"" + text + "\" is not a range A..B");
   }
-  return std::pair(first, last);
+  return std::pair(*first, *last);
 }
 
 /// The project's scenarios: those below the current folder, else those installed with this program, else those beside
@@ -233,7 +235,7 @@ int main(int argc, char** argv) {
     return static_cast<int>(orrery::sim::ExitCode::kUsage);
   }
   try {
-    app.parse(argc, argv);
+    orrery::ParseCommandLine(app, argc, argv);
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : static_cast<int>(orrery::sim::ExitCode::kUsage);
   }

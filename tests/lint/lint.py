@@ -276,7 +276,18 @@ def check_output_files(source: Source) -> Iterator[Offence]:
     if source.path.startswith("cli/") and source.path not in WRITE_OWN_FILES and not source.path.endswith("_test.cc"):
         for found in NEW_FILE.finditer(source.code):
             yield Offence(source.path, source.code.count("\n", 0, found.start()) + 1, "output_file",
-                          "creates a file that may hold users' data; use WriteOutputFile, which sets mode 0600 and warns of plain text")
+                          "creates a file that may hold users' data; use WriteOutputFile, which gives it mode 0600 and warns of plain text")
+
+
+OWN_READER = re.compile(r"\bCLI11_PARSE\b|[.>]parse\(argc\b|\bdetail::split\(|\b(?:strto|sto)u?ll?\([^;]*, 0\)")
+READ_COMMAND_LINES = ("cli/", "faults/", "workloads/check/check_", "workloads/check/orrery_check_main.cc")
+
+
+def check_value_readers(source: Source) -> Iterator[Offence]:
+    if source.path.startswith(READ_COMMAND_LINES):
+        for found in OWN_READER.finditer(source.code):
+            yield Offence(source.path, source.code.count("\n", 0, found.start()) + 1, "value_reader",
+                          "reads a number or a list in its own way; use ParseCommandLine, ReadWholeNumber or ReadList")
 
 
 def check_retries(source: Source) -> Iterator[Offence]:
@@ -452,7 +463,7 @@ def read_ratchet(root):
 
 def check_source(source, ratchet):
     checks = [check_bans, check_unordered, check_mutable_state, check_two_draws, check_words, check_reasons, check_includes,
-              check_output_files, check_pragma_once, check_retries]
+              check_output_files, check_value_readers, check_pragma_once, check_retries]
     found = [offence for check in checks for offence in check(source)]
     found += check_sizes(source, ratchet)
     found += check_fields(source, ratchet)

@@ -184,6 +184,11 @@ class Shape(unittest.TestCase):
         self.assertEqual(offences("cli/a.cc", "Status F() {\n  return Status(\n      a.b.code(), text);\n}\n"), [("reason", 2)])
         self.assertEqual(offences("cli/a.cc", "Status F() {\n  return {a.code(), a.reason(), text};\n}\n"), [])
 
+    def test_command_lines_have_one_reader(self):
+        for call in ("app.parse(argc, argv)", "std::strtoull(text, nullptr, 0)", "CLI::detail::split(list, ',')"):
+            self.assertIn(("value_reader", 2), offences("cli/a.cc", f"void F() {{\n  {call};\n}}\n"))
+        self.assertEqual(offences("cli/a.cc", "void F() {\n  ParseCommandLine(app, argc, argv);\n}\n"), [])
+
     def test_a_command_writes_files_through_one_function(self):
         text = "void F() {\n  std::ofstream(path) << value;\n}\n"
         self.assertEqual(offences("cli/a.cc", text), [("output_file", 2)])

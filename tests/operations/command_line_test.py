@@ -25,6 +25,29 @@ class CommandLine(ClusterCase):
         result = json.loads(self.orrery("bench", "put", "--rate", 100, "--seconds", 1, "--warmup", 0, "-o", "json"))
         self.assertIn(result["put"]["count"], range(1, 101))
 
+    def test_numbers_are_decimal_and_lists_may_have_blanks(self):
+        cluster = self.found(count=1)
+        endpoints = ["--endpoints", f" 127.0.0.1:{cluster.port(1)} ,\r"]
+        for number in range(20):
+            must([ORRERY, "kv", "put", f"key{number:02}", "v", *endpoints], "kv put")
+        for limit, rows in (("010", 10), ("019", 19), ("0x10", 16), (" 7 ", 7)):
+            self.assertEqual(len(must([ORRERY, "kv", "scan", "--limit", limit, *endpoints], "kv scan").splitlines()), rows)
+        for flag, value, cause in (("--limit", 2**64, "64 bits"), ("--limit", "1e3", "whole number"),
+                                   ("--timeout", "nan", "not a number")):
+            done = capture([ORRERY, "kv", "scan", flag, value, *endpoints])
+            self.assertEqual(done.exit_code, 1)
+            self.assertIn(cause, done.errors)
+
+    def test_only_a_new_file_is_made_private(self):
+        self.found(count=1)
+        self.orrery("kv", "put", "k", "new")
+        old, new = self.folder / "old", self.folder / "new"
+        old.write_text("longer than new")
+        old.chmod(0o644)
+        for path, mode in ((old, 0o644), (new, 0o600)):
+            self.orrery("kv", "get", "k", "--file", path)
+            self.assertEqual((path.read_text(), path.stat().st_mode & 0o777), ("new", mode))
+
     def test_a_file_is_read_by_its_extension_only_if_the_default_fails(self):
         self.found(count=1)
         files = {"Sheet.CSV": ('a;"1;2"\r\n'.encode("utf-8-sig"), "a", "1;2"),

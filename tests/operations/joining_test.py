@@ -361,6 +361,10 @@ class Values(JoiningCase):
                 (USAGE, ["--set raft.tock_ms: unknown key", "configuration.md"], [*good, "--set", "raft.tock_ms=1"], {}),
                 (USAGE, ["--set placement.replicas: is 10", "1 to 9"], good, {"ORRERY_SET": "placement.replicas=10"}),
                 (USAGE, ["auth.required", "true or false"], [*good, "--set", "auth.required=yes"], {}),
+                *((USAGE, ["seems to contain the setting auth.required"], good, {"ORRERY_SET": f"name={rest}auth.required=true"})
+                  for rest in ("shop,", "shop, ", "shop ", "bob's;", '"shop",')),
+                (USAGE, ["seems to contain the setting name"], [*good, "--set", "raft.tick_ms=50;name=shop"], {}),
+                (USAGE, ["ORRERY_JOIN", "is empty"], ["store"], {"ORRERY_JOIN": " , "}),
                 (USAGE, ["cluster_id is not a setting"], [*good, "--set", "cluster_id=3"], {}),
                 (USAGE, ["needs --certificates"], [*good, "--set", "auth.required=true"], {}),
                 (USAGE, ["store-any.pem", "orrery cert store --any"], [*good, "--certificates", "absent"], {}),

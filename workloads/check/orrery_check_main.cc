@@ -2,6 +2,7 @@
 #include <CLI/CLI.hpp>
 #include <iostream>
 
+#include "runtime/command_line.h"
 #include "workloads/check/check_cli.h"
 #include "workloads/check/check_command.h"
 
@@ -11,7 +12,7 @@ int main(int argc, char** argv) {
       "Checks a history of operations.\nExit codes: 0 holds, 10 broken, 15 undecided, 1 bad history or usage."};
   orrery::check::AddCheckOptions(app, options);
   try {
-    app.parse(argc, argv);
+    orrery::ParseCommandLine(app, argc, argv);
   } catch (const CLI::ParseError& error) {
     const int code = app.exit(error);
     return code == 0 ? 0 : orrery::check::kExitBadHistory;
