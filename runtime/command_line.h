@@ -14,15 +14,24 @@
 namespace orrery {
 namespace command_line_internal {
 
-/// Rewrites a whole number in plain decimal digits. Returns why it is none, or an empty text.
+/// Returns the number in plain decimal digits, or nullopt if `text` is no whole number that fits into 64 bits.
+inline std::optional<std::string> InDecimal(std::string_view text) {
+  text = Trimmed(text);
+  const bool is_negative = text.starts_with('-');
+  const std::optional<uint64_t> number = ReadWholeNumber(text.substr(is_negative ? 1 : 0));
+  return number ? std::optional((is_negative ? "-" : "") + std::to_string(*number)) : std::nullopt;
+}
+
+// These are CLI11's validators: each returns an error, or an empty text.
+
 inline std::string NormaliseWholeNumber(std::string& text) {
-  if (text.empty()) return "";  // The option's own checks decide.
-  const std::string_view word = Trimmed(text);
-  const bool is_negative = word.starts_with('-');
-  const std::optional<uint64_t> number = ReadWholeNumber(word.substr(is_negative ? 1 : 0));
-  if (!number) return "\"" + text + "\" is not a whole number that fits into 64 bits";
-  text = (is_negative ? "-" : "") + std::to_string(*number);
+  text = InDecimal(text).value_or(text);
   return "";
+}
+
+/// Runs after the option's own checks, which can say more.
+inline std::string CheckWholeNumber(const std::string& text) {
+  return text.empty() || InDecimal(text) ? "" : "\"" + text + "\" is not a whole number that fits into 64 bits";
 }
 
 inline std::string NormaliseFraction(std::string& text) {
@@ -40,7 +49,7 @@ inline void AddReaders(CLI::App& command) {
   for (CLI::Option* const option : command.get_options()) {
     const std::string type = option->get_type_name();
     if (type.starts_with("UINT") || type.starts_with("INT")) {
-      option->transform(CLI::Validator(NormaliseWholeNumber, ""));
+      option->transform(CLI::Validator(NormaliseWholeNumber, ""))->check(CheckWholeNumber);
     } else if (type.starts_with("FLOAT")) {
       option->transform(CLI::Validator(NormaliseFraction, ""));
     } else if (option->get_delimiter() != '\0') {

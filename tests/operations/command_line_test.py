@@ -32,7 +32,7 @@ class CommandLine(ClusterCase):
             must([ORRERY, "kv", "put", f"key{number:02}", "v", *endpoints], "kv put")
         for limit, rows in (("010", 10), ("019", 19), ("0x10", 16), (" 7 ", 7)):
             self.assertEqual(len(must([ORRERY, "kv", "scan", "--limit", limit, *endpoints], "kv scan").splitlines()), rows)
-        for flag, value, cause in (("--limit", 2**64, "64 bits"), ("--limit", "1e3", "whole number"),
+        for flag, value, cause in (("--limit", 2**64, str(2**64)), ("--limit", "1e3", "1e3"),
                                    ("--timeout", "nan", "not a number")):
             done = capture([ORRERY, "kv", "scan", flag, value, *endpoints])
             self.assertEqual(done.exit_code, 1)
