@@ -246,7 +246,7 @@ class PlaceSearch {
     const bool asks_again = place.IsProvisional() && !options_.insisted.valid();
     if (options_.refusal.ok() && !asks_again) {
       ORRERY_RETURN_IF_ERROR(LearnOfMoves(place));
-      return place;
+      return place.known.stores.empty() ? AwaitAnyStore(place) : place;
     }
     return Await([&]() -> Result<Place> {
       ORRERY_RETURN_IF_ERROR(LearnOfMoves(place));
@@ -261,6 +261,18 @@ class PlaceSearch {
         ORRERY_RETURN_IF_ERROR(choice.CheckMayReplace(place.store));
       }
       return place;
+    });
+  }
+
+  /// For a directory whose file CLUSTER is missing or damaged. Unless its replicas name other stores, it could never
+  /// find the placement driver.
+  Result<Place> AwaitAnyStore(Place place) {
+    if (options_.join == std::vector{options_.address}) return place;
+    if (HoldsReplicas(place).value_or(true)) return place;  // The store itself deals with an engine that is damaged.
+    return Await([&]() -> Result<Place> {
+      ORRERY_RETURN_IF_ERROR(LearnOfMoves(place));
+      if (!place.known.stores.empty()) return place;
+      return Status(StatusCode::kUnavailable, "this directory names no other store, and none answers at --join");
     });
   }
 

@@ -247,6 +247,21 @@ class Directories(JoiningCase):
         self.refused(REFUSED, ["belongs to store 1, not to store 7"], *self.store_words(0), "--id", 7, "--new")
         self.assertEqual(list(self.data(0).glob("damaged-*")), [])
 
+    def test_a_store_that_has_forgotten_the_others_waits_until_one_answers(self):
+        for machine in range(3):
+            self.boot(machine)
+        self.ctl("init")
+        self.boot(3)
+        self.await_caught_up(3)
+        for machine in (3, 2, 1, 0):
+            stop(self.processes[machine], 0)
+        (self.data(3) / "CLUSTER").unlink()
+        self.boot(3)
+        self.await_reason(3, "names no other store")
+        for machine in range(3):
+            self.boot(machine)
+        self.await_caught_up(3)
+
     def test_a_removed_store_stays_out_or_rejoins(self):
         self.join = self.hosts[0]
         self.boot(0)
