@@ -65,7 +65,10 @@ uint64_t WorkloadStats::*CounterOf(OperationOutcome::Kind kind) {
 }  // namespace
 
 bool WorkloadClient::LacksSpace(const Status& status) const {
-  return SaysNoSpace(status) && (observer == nullptr || observer->IsSpaceLow());
+  if (!SaysNoSpace(status)) return false;
+  // A session repeats its refusal to every later attempt at that write. OperationBound has judged the first one.
+  const bool is_repeated = status.message().find("when this write first arrived") != std::string_view::npos;
+  return observer == nullptr || (is_repeated ? observer->WasSpaceLow() : observer->IsSpaceLow());
 }
 
 Status WorkloadClient::Explain(RefusalCause cause, Status refusal) {

@@ -26,6 +26,7 @@ class LowSpace {
   /// A disk reports little free space for the time `lasts`. Stores may act on that for some seconds more.
   void OnSpaceLow(Duration lasts);
   bool IsSpaceLow() const { return world_.Now() < low_until_; }
+  bool WasSpaceLow() const { return low_until_ > Duration(0); }
 
   /// Lifts the limit of each disk whose store has deleted the data that it gave up.
   void AfterEvent();

@@ -23,6 +23,7 @@ class SimObserver final : public ClusterObserver {
   bool WasMemoryShort() const override;
   uint64_t Injections(std::string_view site) const override;
   bool IsSpaceLow() const override { return cluster_.low_space().IsSpaceLow(); }
+  bool WasSpaceLow() const override { return cluster_.low_space().WasSpaceLow(); }
   uint64_t Elections() const override { return cluster_.oracle().elections(); }
   uint64_t DiskLosses(StoreId store) const override;
   uint64_t Duplicates() const override;

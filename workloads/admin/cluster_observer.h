@@ -58,6 +58,8 @@ class ClusterObserver {
   /// The longest stretch within the last `span` in which no fault, and no recovery from one, hindered any request. Zero
   /// if a fault closed connections.
   virtual Duration LongestCalm(Duration span) const = 0;
+  /// Whether a fault has made any disk short of space so far.
+  virtual bool WasSpaceLow() const = 0;
 };
 
 }  // namespace orrery
