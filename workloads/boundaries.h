@@ -73,7 +73,7 @@ class Boundaries {
   /// A byte string of at most `longest` bytes: empty, with bytes that are special somewhere, or about that long.
   /// Requires: longest >= 3.
   Bytes Text(size_t longest);
-  /// The same in ASCII, for fields that must hold UTF-8.
+  /// A boundary string in ASCII, for fields that must hold UTF-8.
   Bytes Name(size_t longest);
 
   /// The first and last keys that begin with `prefix`, and those of `longest` bytes and one less. A zero byte counts

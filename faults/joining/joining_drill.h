@@ -53,7 +53,7 @@ class JoiningDrill {
   Duration patience_{};
   JoinedCluster machines_;
   std::vector<JoinedCluster::Disk> hidden_;    ///< By machine.
-  std::vector<JoinedCluster::Disk> replaced_;  ///< Those that were hidden until an empty one took their place.
+  std::vector<JoinedCluster::Disk> replaced_;  ///< Disks that were hidden until an empty disk replaced them.
   WriteLedger ledger_;
   ClientHost* client_ = nullptr;
   std::optional<Result<LawReport>> judged_;

@@ -445,7 +445,7 @@ class Simulation {
   const SimulationOptions& options_;
   Random random_;
   const ClientNames client_names_{plan_, options_.trace};  ///< The trace needs them before any client boots.
-  std::vector<ModuleWorkload*> modules_;                   ///< Those of them that come from modules.
+  std::vector<ModuleWorkload*> modules_;                   ///< The workloads that come from modules.
   std::optional<Status> set_up_;                           ///< What the latest SetUp of one has returned.
   sim::World world_;
   DiskCrashes crashes_{world_};

@@ -91,7 +91,7 @@ class RequestAudit {
   std::map<std::pair<Timestamp, Bytes>, Asked> transactions_;  ///< By start and key.
   std::map<std::pair<Name, Bytes>, std::vector<AskedRawChange>> raw_changes_;
   std::multimap<Name, std::pair<KeySpan, std::string>> raw_ranges_;  ///< Deleted ones, with their column families.
-  std::map<Bytes, uint64_t, std::less<>> raw_expiries_s_;            ///< Of the present rows; 0 stands for never.
+  std::map<Bytes, uint64_t, std::less<>> raw_expiries_s_;            ///< When each row expires; 0 means never.
 };
 
 }  // namespace orrery::faults

@@ -47,7 +47,7 @@ class SafePointWorkload final : public LedgerWorkload {
     std::string service;
     Timestamp at;
     seconds ttl{0};
-    LateCopies copies;  ///< Of the requests that have registered it.
+    LateCopies copies;  ///< Tracks late copies of the requests that registered the hold.
     State state = State::kInDoubt;
     ExpiryBounds expiry = {};  ///< In the time of PD's timestamps. A late copy of a request may exceed the latest.
     bool was_issued = false;   ///< The placement driver gave `at` to this client, so no other transaction began there.

@@ -43,7 +43,7 @@ const ArgumentClass& ClassNamed(std::string_view name);
 
 /// Each gives a key, its second word, a value of its type.
 Patterns Fills();
-/// The same with only one or two members.
+/// Each gives a key, its second word, a value with only one or two members.
 Patterns SmallFills();
 /// Each makes the key `$k` absent.
 Patterns Endings();
