@@ -1,6 +1,7 @@
 #include "workloads/admin/shards_workload.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <set>
 #include <string>
 
@@ -17,6 +18,7 @@ namespace {
 
 constexpr OperationKind kShardsMix[] = {OperationKind::kScatter};
 constexpr Duration kShardsLookPause = milliseconds(500);
+constexpr Duration kShardsProgressTimeout = seconds(10);
 /// For so long the placement driver may count a store as absent that has come back.
 constexpr Duration kShardsFaultMemory = seconds(20);
 
@@ -55,22 +57,17 @@ bool HasNeedlessMismatch(const ClusterObserver& cluster, const PdOverview& overv
   });
 }
 
-/// What is missing or extra in the placement of the regions, in words; empty if nothing is.
-std::string FindMisplacedRegion(const ClusterObserver& cluster, const PdOverview& overview) {
-  if (overview.regions.size() != cluster.regions().size()) return "the placement driver keeps listing other regions";
-  for (const RegionOverview& each : overview.regions) {
-    const Region& region = each.region;
-    if (HasNeedlessMismatch(cluster, overview, region)) return ToString(region) + " stays on different shards";
-    std::set<std::string> machines;
-    for (const RegionMember& member : region.members) machines.insert(MachineOf(cluster, member.life.store));
-    const bool has_spare = std::ranges::any_of(overview.stores, [&](const StoreOverview& store) {
-      return store.condition() == StoreCondition::kUp && !machines.contains(MachineOf(cluster, store.store));
-    });
-    const uint32_t wanted = cluster.configuration().replicas;
-    if (region.members.size() > wanted) return ToString(region) + " keeps too many replicas";
-    if (machines.size() < wanted && has_spare) return ToString(region) + " stays on too few machines";
-  }
-  return "";
+/// What is missing or extra in the placement of the region, in words; empty if nothing is.
+std::string Misplacement(const ClusterObserver& cluster, const PdOverview& overview, const Region& region) {
+  if (HasNeedlessMismatch(cluster, overview, region)) return ToString(region) + " stays on different shards";
+  std::set<std::string> machines;
+  for (const RegionMember& member : region.members) machines.insert(MachineOf(cluster, member.life.store));
+  const bool has_spare = std::ranges::any_of(overview.stores, [&](const StoreOverview& store) {
+    return store.condition() == StoreCondition::kUp && !machines.contains(MachineOf(cluster, store.store));
+  });
+  const uint32_t wanted = cluster.configuration().replicas;
+  if (region.members.size() > wanted) return ToString(region) + " keeps too many replicas";
+  return machines.size() < wanted && has_spare ? ToString(region) + " stays on too few machines" : "";
 }
 
 /// The leader that has acknowledged a move has an operator for it, which is under way or has ended. Suspends.
@@ -125,11 +122,24 @@ Status ShardsWorkload::Perform(Step& step) {
 
 Status ShardsWorkload::CheckFinalState(Step& step) {
   Runtime& runtime = step.client.runtime;
+  Deadline deadline = step.deadline;
+  size_t fewest = SIZE_MAX;
   while (true) {
-    ORRERY_ASSIGN_OR_RETURN(const PdOverview overview, step.client.pd->Overview(step.deadline));
-    const std::string misplaced = FindMisplacedRegion(step.cluster, overview);
-    if (misplaced.empty()) return Status::Ok();
-    ORRERY_RETURN_IF_ERROR(Require(!step.deadline.PassedAt(runtime.clock.Now() + 2 * kShardsLookPause), misplaced));
+    ORRERY_ASSIGN_OR_RETURN(const PdOverview overview, step.client.pd->Overview(deadline));
+    std::vector<std::string> faults;
+    for (const RegionOverview& each : overview.regions) {
+      faults.push_back(Misplacement(step.cluster, overview, each.region));
+    }
+    std::erase(faults, "");
+    if (overview.regions.size() != step.cluster.regions().size()) {
+      faults.insert(faults.begin(), "the placement driver keeps listing other regions");
+    }
+    if (faults.empty()) return Status::Ok();
+    // Only a few regions move at a time, so many take long. The check waits while their number keeps falling.
+    const Instant now = runtime.clock.Now();
+    if (faults.size() < fewest) deadline = std::max(deadline, Deadline::After(now, kShardsProgressTimeout));
+    fewest = std::min(fewest, faults.size());
+    ORRERY_RETURN_IF_ERROR(Require(!deadline.PassedAt(now + 2 * kShardsLookPause), faults.front()));
     runtime.scheduler.SleepFor(kShardsLookPause);
   }
 }
