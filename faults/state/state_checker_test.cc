@@ -311,7 +311,7 @@ TEST_CASE_FIXTURE(InspectedStore, "LateRequestInvariant: a store serves what wai
   // Also where the pause falls within a turn of its loop.
   for (int pause = 0; pause < 8; ++pause) CHECK(put_while_paused().empty());
   CHECK(world.FaultCount(sim::WorldFault::kLateTurn) > 0);
-  services().stalls().looked_ = services().stalls().looked_ + hours(1);
+  services().stalls().checked_at_ = services().stalls().checked_at_ + hours(1);
   CHECK(put_while_paused() == "late-request/");
 }
 
