@@ -243,8 +243,8 @@ Status SafePointWorkload::Observe(Step& step, FunctionRef<Result<GcClient::State
     const bool was_held_throughout = hold.state == Hold::State::kHeld && holds_.at(service).state == hold.state;
     if (!was_held_throughout || PhysicalMs(now) >= hold.expiry.earliest_ms) continue;
     ORRERY_PROBE(step.client.runtime.probes, "workload.safe_points.hold_checked");
-    ORRERY_RETURN_IF_ERROR(
-        Require(state.safe_point <= hold.at, subject + " has passed the hold " + service + " at " + ToString(hold.at)));
+    ORRERY_RETURN_IF_ERROR(Require(state.safe_point <= hold.at, fmt::format("{} has passed the hold {} at {}", subject,
+                                                                            service, ToString(hold.at))));
     ORRERY_RETURN_IF_ERROR(
         Require(!state.holds || state.holds->contains(service), "the unexpired hold " + service + " is not listed"));
   }
