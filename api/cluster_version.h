@@ -12,7 +12,7 @@ namespace orrery {
 /// The cluster version of release 0.1.0, and of every cluster that was never finalized.
 inline constexpr uint32_t kFirstClusterVersion = 1;
 /// The highest version that this program supports.
-inline constexpr uint32_t kClusterVersion = 4;
+inline constexpr uint32_t kClusterVersion = 5;
 
 /// A behaviour that needs a minimum cluster version. The enumerators' numbers are never stored or sent.
 enum class Feature : uint8_t {
@@ -29,6 +29,9 @@ enum class Feature : uint8_t {
   kRegionBatches,       ///< A store reports several regions in one request.
   kRedisReplyParts,     ///< The reply to a forwarded Redis command may be sent in parts.
   kUnloggedSafePoints,  ///< Every leader learns the safe point before it accepts a lock, so regions need not log it.
+  kClusterSettings,     ///< PD stores the cluster's settings and the requirements that each store must meet.
+  kStoreOrigins,        ///< PD records how each store got its id.
+  kOwnedKeyspaces,      ///< PD records and finishes deletions of keyspaces, and draws their numbers at random.
 };
 
 /// Returns the first cluster version that has `feature`. A released feature never changes its version.
@@ -47,6 +50,9 @@ constexpr uint32_t FirstVersionWith(Feature feature) {
     case Feature::kRegionBatches:
     case Feature::kRedisReplyParts:
     case Feature::kUnloggedSafePoints: return 4;
+    case Feature::kClusterSettings:
+    case Feature::kStoreOrigins:
+    case Feature::kOwnedKeyspaces: return 5;
   }
   ORRERY_UNREACHABLE("a feature has no cluster version");
 }

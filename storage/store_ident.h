@@ -21,7 +21,7 @@ struct StoreIdent {
   friend bool operator==(const StoreIdent&, const StoreIdent&) = default;
 };
 
-constexpr uint32_t kStoreFormatMax = 4;
+constexpr uint32_t kStoreFormatMax = 5;
 constexpr char kStoreIdentFile[] = "IDENT";
 
 /// kVersionMismatch unless it is from 1 to `format_max`.
