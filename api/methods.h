@@ -98,6 +98,8 @@ enum class ClusterMethod : uint16_t {
   kStateHash = 173,      ///< StateHashRequest -> StateHashResponse.
   kEtcd = 174,           ///< etcdcallpb.Call -> etcdcallpb.Reply. PD's leader answers.
   kReportRegions = 175,  ///< ReportRegionsRequest -> ReportRegionsResponse. PD's leader answers.
+  kAdmit = 176,          ///< AdmitRequest -> AdmitResponse. PD's leader answers.
+  kCheckAddress = 177,   ///< CheckAddressRequest -> CheckAddressResponse.
   kAdopt = 180,          ///< AdoptRequest -> AdoptResponse. Any store answers, and so does a blank process.
 };
 
@@ -288,6 +290,8 @@ inline constexpr MethodInfo kMethodTable[] = {
     {ClusterMethod::kStateHash, "StateHash", kAdmin, kRead, kRequest, 3},
     {ClusterMethod::kEtcd, "Etcd", kAdmin, kRepeatMayFail, kRequest, 3},
     {ClusterMethod::kReportRegions, "ReportRegions", kStore, kIdempotent, kRequest, 4},
+    {ClusterMethod::kAdmit, "Admit", kStore, kIdempotent, kRequest, 5},
+    {ClusterMethod::kCheckAddress, "CheckAddress", kStore, kRead, kRequest, 5},
     {ClusterMethod::kAdopt, "Adopt", kAdmin, kIdempotent, kLongWork, 4},
     {RedisMethod::kTell, "redis: tell", kStore, kAtMostOnce, kRequest, 1},
     {RedisMethod::kPushes, "redis: pushes", kStore, kRead, kLongPoll, 2},
