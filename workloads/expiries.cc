@@ -63,8 +63,8 @@ void Expiries::Advance() {
 void Expiries::Saw(const ClusterTime::Mark& began, check::Value key, check::Value value) {
   const auto entry = values_.find({key.code(), value.code()});
   if (entry == values_.end() || !overdue_.empty()) return;
-  if (entry->second.expiry.latest_ms ==
-      ExpiryBounds::kNever) {  // Its write has no answer, but has taken effect by now.
+  if (entry->second.expiry.latest_ms == ExpiryBounds::kNever) {
+    // Its write has no answer, but has taken effect by now.
     entry->second.expiry.latest_ms = ExpiryMs(time_->fastest_ms(), entry->second.ttl_s);
     return;
   }
