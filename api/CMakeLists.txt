@@ -41,7 +41,8 @@ orrery_fuzz_target(orrery_kv_api_fuzz SOURCE fuzz/kv_api_fuzz.cc LIBRARIES orrer
 
 # The messages of the placement driver and of traffic reports.
 orrery_library(orrery_pd_api
-  SOURCES pd/moment.cc pd/pd_admin_api.cc pd/pd_api.cc pd/pd_reports.cc pd/pd_states.cc traffic_api.cc txn_driver_api.cc
+  SOURCES pd/moment.cc pd/pd_admin_api.cc pd/pd_api.cc pd/pd_reports.cc pd/pd_states.cc pd/shared_settings.cc
+    traffic_api.cc txn_driver_api.cc
   LIBRARIES orrery_api
   PACKAGED)
 orrery_test(orrery_pd_api_test SOURCES pd/text_codecs_test.cc LIBRARIES orrery_pd_api)

@@ -19,14 +19,18 @@ std::map<StoreId, Result<IdentifyResponse>> IdentifyStores(Runtime& runtime, Rpc
   return Caller(runtime, rpc).CallAll(stores, {KvMethod::kIdentify}, deadline, Decode<IdentifyResponse>);
 }
 
-Status PrepareVersion(Runtime& runtime, RpcClient& rpc, const StoreLife& process, uint32_t version, Deadline deadline) {
+Status PrepareVersion(Runtime& runtime, RpcClient& rpc, const StoreLife& process, uint32_t version, Deadline deadline,
+                      clusterpb::Process* answer) {
   clusterpb::PrepareVersionRequest request;
   request.set_incarnation(process.incarnation.value());
   request.set_version(version);
-  const Status status =
+  const RpcReply reply =
       Caller(runtime, rpc)
-          .CallOnce(process.store, {ClusterMethod::kPrepareVersion, request.SerializeAsString()}, deadline)
-          .status;
+          .CallOnce(process.store, {ClusterMethod::kPrepareVersion, request.SerializeAsString()}, deadline);
+  const Status& status = reply.status;
+  if (status.ok() && answer != nullptr) {
+    ORRERY_ASSIGN_OR_RETURN(*answer, ParseClusterMessage<clusterpb::Process>(reply.payload));
+  }
   if (status.code() != StatusCode::kVersionMismatch) return status.Wrap("store " + ToString(process.store));
   return Status(status.code(), status.reason(),
                 "store " + ToString(process.store) + " runs a program that does not support cluster version " +

@@ -28,7 +28,9 @@ std::map<StoreId, Result<IdentifyResponse>> IdentifyStores(Runtime& runtime, Rpc
                                                            const std::vector<StoreId>& stores, Deadline deadline);
 /// Makes the process's data directory durably refuse programs that do not support cluster version `version`. It is safe
 /// to repeat. Fails with kVersionMismatch if the process's own program does not support the version, and with
-/// kUnavailable if the store has another incarnation. Suspends.
-Status PrepareVersion(Runtime& runtime, RpcClient& rpc, const StoreLife& process, uint32_t version, Deadline deadline);
+/// kUnavailable if the store has another incarnation. Unless `answer` is null, it receives the process's own settings.
+/// Suspends.
+Status PrepareVersion(Runtime& runtime, RpcClient& rpc, const StoreLife& process, uint32_t version, Deadline deadline,
+                      clusterpb::Process* answer = nullptr);
 
 }  // namespace orrery

@@ -28,6 +28,13 @@ Result<ClusterSettings> ReadSettings(PdClient& pd, Deadline deadline) {
   return SettingsByName(answer);
 }
 
+Result<SettingMap> ReadSettingValues(PdClient& pd, Deadline deadline) {
+  ORRERY_ASSIGN_OR_RETURN(const clusterpb::Settings answer, CallSettings(pd, {}, deadline));
+  SettingMap values;
+  for (const clusterpb::Setting& each : answer.settings()) values[each.name()] = {each.value(), each.is_explicit()};
+  return values;
+}
+
 Result<ClusterSettings> ChangeSettings(PdClient& pd, const ClusterSettings& changes, Deadline deadline) {
   ORRERY_ASSIGN_OR_RETURN(clusterpb::Settings answer, CallSettings(pd, {}, deadline));
   clusterpb::Settings request;

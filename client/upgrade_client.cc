@@ -93,9 +93,9 @@ Status UpgradeClient::Commit(const UpgradeStatus& status, Deadline deadline) {
   clusterpb::FinalizeVersionRequest request;
   request.set_version(kClusterVersion);
   for (const UpgradeProcess& process : status.processes) {
-    ORRERY_RETURN_IF_ERROR(
-        PrepareVersion(runtime_, admin_.rpc(), {process.store, process.incarnation}, kClusterVersion, deadline));
     clusterpb::Process& prepared = *request.add_prepared();
+    ORRERY_RETURN_IF_ERROR(PrepareVersion(runtime_, admin_.rpc(), {process.store, process.incarnation}, kClusterVersion,
+                                          deadline, &prepared));
     prepared.set_store(process.store.value());
     prepared.set_incarnation(process.incarnation.value());
   }

@@ -2,6 +2,7 @@
 orrery_library(orrery_pd
   SOURCES
     state/config.cc state/records.cc state/command.cc state/pd_state.cc state/pd_machine.cc decisions.cc gc.cc keyspaces.cc
+    settings_agreement.cc store_origins.cc
     settings.cc version_decisions.cc access_decisions.cc timeline.cc timestamp_oracle.cc id_pool.cc resolved_marks.cc
     plan/shards.cc plan/store_sets.cc topology.cc region_index.cc cluster_view.cc operator.cc plan/operator_safety.cc operators.cc
     plan/outlook.cc plan/placement.cc plan/repair_queue.cc plan/planner.cc requests.cc coordinator.cc plan/member_plan.cc
@@ -16,6 +17,7 @@ orrery_library(orrery_pd_testing
 orrery_test(orrery_pd_test
   SOURCES
     state/records_test.cc state/region_map_test.cc state/pd_state_test.cc decisions_test.cc timestamp_oracle_test.cc
+    settings_agreement_test.cc store_origins_test.cc
     operators_test.cc plan/operator_safety_test.cc plan/planner_test.cc plan/convergence_test.cc
     plan/member_plan_test.cc plan/policy_test.cc region_index_test.cc resolved_marks_test.cc plan/scale_test.cc timeline_test.cc
   LIBRARIES orrery_pd_testing)

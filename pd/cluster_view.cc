@@ -77,6 +77,7 @@ Status ClusterView::HearStore(const StoreReport& report) {
   }
   store.report = report;
   store.silent = Duration(0);
+  store.has_reported = true;
   for (const RegionLoad& load : std::exchange(store.report.loads, {})) {
     const RegionReport* region = regions_.Find(load.region);
     const RegionMember* leader = region == nullptr ? nullptr : region->Leader();

@@ -17,6 +17,7 @@ struct StoreView {
   StoreReport report;  ///< The last one.
   /// How long nothing was heard of it, counted only while the placement driver itself was listening.
   Duration silent{0};
+  bool has_reported = false;  ///< To this leader.
 
   friend bool operator==(const StoreView&, const StoreView&) = default;
 };

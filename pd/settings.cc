@@ -6,6 +6,7 @@
 
 #include "api/pd/labels.h"
 #include "pd/decisions.h"
+#include "pd/settings_agreement.h"
 #include "runtime/base/parse_digits.h"
 
 namespace orrery {
@@ -86,7 +87,7 @@ std::map<std::string, std::string> SettingsOf(const PdState& state) {
   return settings;
 }
 
-Result<PdCommand> DecideSettings(const PdState& state, const std::map<std::string, std::string>& changes) {
+Result<PdCommand> DecidePdValues(const PdState& state, const std::map<std::string, std::string>& changes) {
   SettingValues values{.replicas = state.cluster().replicas, .config = state.config(), .policy = state.policy()};
   const std::map<std::string, SettingPlace> places = SettingPlaces(values);
   for (const auto& change : changes) {
@@ -94,6 +95,9 @@ Result<PdCommand> DecideSettings(const PdState& state, const std::map<std::strin
     if (place == places.end()) {
       std::string known;
       for (const auto& each : places) known += (known.empty() ? "" : ", ") + each.first;
+      for (const SharedSetting& each : SharedSettings()) {
+        if (each.kind != SharedSetting::Kind::kPdValue) known += fmt::format(", {}", each.name);
+      }
       return Status(StatusCode::kInvalidArgument,
                     "there is no setting \"" + Printable(change.first) + "\"; there are " + known);
     }
@@ -112,6 +116,32 @@ Result<PdCommand> DecideSettings(const PdState& state, const std::map<std::strin
     return Status(StatusCode::kConflict, "the settings for merges and load need cluster version 2: see ctl upgrade");
   }
   command.records.emplace_back(values.policy);
+  return command;
+}
+
+Result<PdCommand> DecideSettings(const PdState& state, const std::map<std::string, std::string>& changes,
+                                 const std::vector<RegionMember>& members) {
+  const bool is_recorded = Has(state.version(), Feature::kClusterSettings);
+  std::map<std::string, std::string> pd_values;
+  SettingMap decided = state.settings();
+  for (const auto& [name, text] : changes) {
+    const SharedSetting* const setting = FindSharedSetting(name);
+    if (setting == nullptr || setting->kind == SharedSetting::Kind::kPdValue) {
+      pd_values[name] = text;
+      if (setting != nullptr && is_recorded) decided[name] = {.is_explicit = true};
+      continue;
+    }
+    if (setting->kind == SharedSetting::Kind::kTiming) {
+      return Status(StatusCode::kInvalidArgument,
+                    name + " cannot change online: stop all stores, and start them with the new value");
+    }
+    ORRERY_ASSIGN_OR_RETURN(std::string value, NormalizeSetting(*setting, text));
+    if (!is_recorded) return Status(StatusCode::kConflict, name + " needs cluster version 5: see ctl upgrade");
+    if (setting->Protects(value)) ORRERY_RETURN_IF_ERROR(CheckAllProtected(state, members, *setting));
+    decided[name] = {.text = std::move(value), .is_explicit = true};
+  }
+  ORRERY_ASSIGN_OR_RETURN(PdCommand command, DecidePdValues(state, pd_values));
+  if (decided != state.settings()) command.records.emplace_back(SettingsRecord{std::move(decided)});
   return command;
 }
 

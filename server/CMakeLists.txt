@@ -3,10 +3,11 @@ orrery_library(orrery_table_reader SOURCES quantity.cc table_reader.cc LIBRARIES
 
 # cluster.toml.
 orrery_library(orrery_store_config
-  SOURCES store_config.cc cluster_config.cc config_knobs.cc machine_limits.cc shards.cc
-  LIBRARIES orrery_api orrery_region orrery_table_reader)
+  SOURCES store_config.cc cluster_config.cc config_knobs.cc machine_limits.cc setting_scopes.cc shards.cc
+    store/settings/own_settings.cc
+  LIBRARIES orrery_api orrery_pd_api orrery_region orrery_table_reader)
 orrery_test(orrery_store_config_test
-  SOURCES cluster_config_test.cc config_knobs_test.cc machine_limits_test.cc quantity_test.cc
+  SOURCES cluster_config_test.cc config_knobs_test.cc machine_limits_test.cc quantity_test.cc setting_scopes_test.cc
   LIBRARIES orrery_store_config
   DEFINITIONS ORRERY_REFERENCE_FILE="docs/reference/configuration.md")
 
@@ -37,7 +38,7 @@ orrery_library(orrery_server
     store/store_fitness.cc tikv/call_forwarder.cc
     health/damage_repair.cc health/unfinished_work.cc store/damage/replica_comparer.cc store/damage/scrubber.cc
     store/backup/backup_reads.cc store/backup/backup_service.cc store/backup/backup_writes.cc store/backup/pages.cc
-    store/backup/raw_pins.cc
+    store/backup/raw_pins.cc store/message_file.cc store/settings/admission_request.cc store/settings/settings_keeper.cc
     node/start_sequence.cc join/dialer.cc join/directory.cc join/find_place.cc join/founding.cc join/founding_mark.cc join/id_choice.cc
     etcd/etcd_member.cc etcd/etcd_service.cc etcd/etcd_watch_service.cc
     feed/watch_events.cc feed/watch_service.cc store/feed/feed_service.cc store/feed/lock_pusher.cc

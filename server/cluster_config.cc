@@ -4,6 +4,7 @@
 #include "api/keys/keys.h"
 #include "api/limits.h"
 #include "api/pd/labels.h"
+#include "api/pd/shared_settings.h"
 #include "runtime/base/function_ref.h"
 #include "runtime/base/parse_digits.h"
 #include "server/config_knobs.h"
@@ -105,6 +106,10 @@ class Parser {
     ORRERY_RETURN_IF_ERROR(Section(root, "encryption", [this](TableReader& reader) { return Encryption(reader); }));
     ORRERY_RETURN_IF_ERROR(root.Finish());
     ORRERY_RETURN_IF_ERROR(CheckWhole(root));
+    for (const std::string_view key : kConfigRootKeys) {
+      const std::string_view name = SettingNameOf(key);
+      if (FindSharedSetting(name) != nullptr && table.at_path(key)) config_.stated_settings.emplace(name);
+    }
     return std::move(config_);
   }
 

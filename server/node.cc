@@ -81,9 +81,17 @@ class StoreNode final : public Node {
       return runtime_.process.Exit(data.status());
     }
     if (stopping_) return;
-    const Status serves =
-        serving_.emplace(**data, transport(), *stalls_, std::bind_front(&StoreNode::BeginStop, this), stopping_)
-            .protocols.Open();
+    serving_.emplace(**data, transport(), *stalls_, std::bind_front(&StoreNode::BeginStop, this), stopping_);
+    SettingsKeeper& settings = (*data)->settings();
+    if (settings.standing() != SettingsKeeper::Standing::kWeakened) return OpenClientPorts();
+    opener_ = runtime_.domain.Spawn("admission", [this, &settings] {
+      settings.AwaitAdmission();
+      if (!stopping_) OpenClientPorts();
+    });
+  }
+
+  void OpenClientPorts() {
+    const Status serves = serving_->protocols.Open();
     if (!serves.ok()) runtime_.process.Exit(serves);
   }
 
@@ -169,7 +177,7 @@ class StoreNode final : public Node {
   Runtime guarded_;
   LinkNetwork links_;
   Runtime& runtime_;
-  const StoreConfig config_;
+  StoreConfig config_;  ///< SettingsKeeper changes the settings of the cluster's scope.
   bool stopping_ = false;
   Dispensable dispensable_ = Dispensable::kNo;  ///< As of this start, if the store is damaged.
 
@@ -182,6 +190,7 @@ class StoreNode final : public Node {
   std::optional<Serving> serving_;  ///< Once the data is loaded.
   std::unique_ptr<HttpDoor> http_;
   Task duplicate_watch_;
+  Task opener_;
   Task main_;
   Task stopper_;
 };

@@ -30,6 +30,7 @@ Result<ClusterStore> ShardOf(const ClusterStore& first, uint32_t number) {
   ClusterStore shard = first;
   shard.id = StoreId(first.id.value() + number * kShardIdStep);
   shard.shard = number;
+  shard.shard_of = first.id;
   shard.labels[kShardLabel] = std::to_string(number);
   if (!first.data_directory.empty()) shard.data_directory += fmt::format("/{}{}", kShardFolderPrefix, number);
   std::erase_if(shard.doors, [](const auto& door) { return door.first != kRedisDoor && door.first != kTikvDoor; });

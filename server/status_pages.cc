@@ -103,6 +103,9 @@ Bytes StatusPages::Config() const {
                          {"placement.leader_zones", placement.leader_zones},
                          {"placement.versions_kept_ms", placement.versions_kept / milliseconds(1)},
                          {"redis.redeliver_prefixes", parts_.config.redis_redeliver_prefixes},
+                         {"redis.simple_layout", parts_.config.redis_simple_layout},
+                         {"redis.spread_slots", parts_.config.redis_spread_slots},
+                         {"redis.standalone", parts_.config.redis_standalone},
                          {"store.id", parts_.config.store.value()},
                          {"store.labels", placement.labels}};
   for (const ConfigKnob& knob : ConfigKnobs(options)) {

@@ -65,6 +65,10 @@ Result<StoreConfig> ClusterConfig::ForStore(StoreId id, StartMode start) const {
   config.redis_simple_layout = redis_simple_layout;
   config.redis_standalone = redis_standalone;
   config.redis_spread_slots = redis_spread_slots;
+  config.declared = {
+      .stated_settings = stated_settings,
+      .cluster_tls_mode = cluster_tls.mode,
+      .origin = {found->shard > 0 ? StoreOrigin::Kind::kShard : StoreOrigin::Kind::kListed, found->shard_of}};
   config.start = start;
   config.stores_data = found->stores_data;
   config.options = options;

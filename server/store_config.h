@@ -9,12 +9,14 @@
 #include <vector>
 
 #include "api/cluster_version.h"
+#include "api/pd/store_origin.h"
 #include "api/region.h"
 #include "raft/region/options.h"
 #include "runtime/base/ids.h"
 #include "runtime/base/status.h"
 #include "runtime/cluster_tls_mode.h"
 #include "runtime/encryption/key_source.h"
+#include "server/redis/cluster/door_name.h"
 #include "storage/committer.h"
 #include "storage/engine_options.h"
 #include "storage/raft_log/log_store.h"
@@ -102,6 +104,8 @@ struct PlacementConfig {
   /// How many members the placement driver keeps, choosing them among the stores. Odd, up to 9. 0: only an operator
   /// changes them.
   uint32_t pd_members = 0;
+  /// `pd_members` follows the cluster's number of replicas, as PdMembersFor gives it.
+  bool derives_pd_members = false;
 
   bool Has(StoreId store) const { return std::find(members.begin(), members.end(), store) != members.end(); }
 };
@@ -155,6 +159,16 @@ struct AuthConfig {
   bool public_metrics = false;
 };
 
+/// What a store tells the placement driver about the way in which it was started, beyond the rest of StoreConfig.
+struct StoreDeclaration {
+  /// The shared settings (api/pd/shared_settings.h) that its flags or its file state.
+  std::set<std::string, std::less<>> stated_settings = {};
+  ClusterTlsMode cluster_tls_mode = ClusterTlsMode::kOff;
+  bool is_encrypted = false;  ///< Its data directory is.
+  StoreOrigin origin = {};
+  bool insists = false;  ///< The operator has said that a new directory replaces this id's, whatever its origin.
+};
+
 /// One store process.
 struct StoreConfig {
   ClusterId cluster;
@@ -190,6 +204,7 @@ struct StoreConfig {
   bool redis_spread_slots = false;
   /// Called once the data directory holds this store; an error ends the node. Does not suspend. May be empty.
   std::function<Status()> on_directory_open = nullptr;
+  StoreDeclaration declared = {};
 
   /// Whether damage can heal without an operator.
   bool RebuildsIfDamaged() const {
@@ -208,8 +223,9 @@ struct ClusterStore {
   bool stores_data = true;          ///< It has the role "store".
   std::string listen_address = {};  ///< Where it listens; empty: at `address`.
   std::map<std::string, std::string> labels = {};
-  uint32_t shards = 1;  ///< Of its [[store]] table, each of which is listed as a store.
-  uint32_t shard = 0;   ///< Which of them it is.
+  uint32_t shards = 1;    ///< Of its [[store]] table, each of which is listed as a store.
+  uint32_t shard = 0;     ///< Which of them it is.
+  StoreId shard_of = {};  ///< The first of them; invalid in that one itself.
 };
 
 /// cluster.toml: the bootstrap list and the knobs. Membership lives in the Raft log once the cluster is initialised.
@@ -232,6 +248,7 @@ struct ClusterConfig {
   std::set<Bytes> split_rows = {};         ///< Row keys at which `ctl init` splits regions. [placement]
   bool allows_plain = false;               ///< Stores that were created without encryption may start. [encryption]
   bool forbids_plain = false;              ///< The file spells out `allow_plain = false`.
+  std::set<std::string, std::less<>> stated_settings = {};  ///< As in StoreDeclaration.
 
   /// nullptr if there is none.
   const ClusterStore* Find(StoreId id) const;

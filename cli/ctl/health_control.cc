@@ -4,6 +4,7 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -19,6 +20,7 @@
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/health/diagnosis.h"
+#include "server/health/setting_differences.h"
 #include "server/page/survey_json.h"
 #include "server/store_config.h"
 
@@ -69,11 +71,20 @@ int ExitCodeOf(const std::vector<Problem>& problems) {
   return problems.front().severity == Severity::kWarning ? kExitDegraded : kExitCritical;
 }
 
+/// Every rolling change of a setting passes through such differences, and its script waits for health after each store.
+void ExcuseSettings(std::vector<Problem>& problems) {
+  for (Problem& problem : problems) {
+    if (problem.kind == kSettingDiffers) problem.severity = Severity::kNotice;
+  }
+  std::ranges::stable_sort(problems, std::greater(), &Problem::severity);
+}
+
 Status PrintHealth(Session& session, HealthArguments& arguments) {
   std::vector<Problem> problems;
   for (int surveys = 1;; ++surveys) {
     ORRERY_ASSIGN_OR_RETURN(const ClusterFindings findings, SurveyCluster(session));
     problems = Diagnose(findings);
+    if (arguments.wait) ExcuseSettings(problems);
     arguments.exit_code = ExitCodeOf(problems);
     if (arguments.exit_code == kExitOk || (surveys > 1 && !arguments.wait) || !PauseBeforeNextSurvey(session)) break;
   }

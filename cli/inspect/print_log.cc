@@ -95,6 +95,10 @@ struct PdRecordText {
   std::string operator()(const ClusterVersion& record) const {
     return "cluster version " + std::to_string(record.version);
   }
+  std::string operator()(const ProcessRecord& process) const {
+    return "origin and settings of store " + ToString(process.life.store);
+  }
+  std::string operator()(const SettingsRecord&) const { return "settings of the cluster"; }
   std::string operator()(const Timeline& timeline) const {
     return fmt::format("timeline, with PD leadership id {:016x}", timeline.eras.empty() ? 0 : timeline.eras.back().id);
   }

@@ -75,11 +75,14 @@ std::string RegionsText(const Plan& plan) {
 std::string PdText(const Plan& plan) {
   std::string text = fmt::format("Members of the placement driver: {}.\n", Listed(PdMemberIds(plan)));
   if (!plan.pd.source.valid()) {
-    text += "No replica of it survives: its SETTINGS, KEYSPACE NAMES, USERS AND SAFE POINT HOLDS ARE LOST.\n";
+    text +=
+        "No replica of it survives: its SETTINGS, KEYSPACE NAMES, USERS AND SAFE POINT HOLDS ARE LOST.\n"
+        "The stores' own flags and files apply afterwards: check the retention before you start them.\n";
   } else {
     text += fmt::format("Its state comes from store {}{}.\n", plan.pd.source.value(),
                         plan.pd.complete ? ", which has every change"
                                          : ", and MAY LACK THE LATEST CHANGES to settings, keyspaces and users");
+    text += "The settings and requirements in that state apply afterwards; `ctl config show` will list them.\n";
   }
   for (const uint32_t keyspace : plan.unnamed_keyspaces) {
     text +=

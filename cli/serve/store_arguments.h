@@ -17,6 +17,7 @@ struct StoreArguments {
   bool has_config_flag = false;
   uint64_t id = 0;  ///< 0: not given.
   bool is_new = false;
+  bool insists = false;  ///< --join came with --id and --new.
   std::string new_marker;
   bool only_pd = false;  ///< `orrery pd`.
   std::string join;      ///< A list of addresses.

@@ -42,6 +42,8 @@
 #include "server/node/start_sequence.h"
 #include "server/redis/cluster/door_name.h"
 #include "server/store/duplicate_search.h"
+#include "server/store/settings/admission_request.h"
+#include "server/store/settings/own_settings.h"
 #include "server/version.h"
 #include "storage/data_format.h"
 
@@ -68,6 +70,10 @@ Result<StoreConfig> ConfigOf(ClusterConfig cluster, const StoreArguments& argume
   }
   ORRERY_ASSIGN_OR_RETURN(StoreConfig config,
                           cluster.ForStore(id, arguments.is_new ? StartMode::kNew : StartMode::kExisting));
+  if (Joins(arguments)) {
+    config.declared.origin = {.kind = StoreOrigin::Kind::kJoined};
+    config.declared.insists = arguments.insists;
+  }
   if (!arguments.address.empty()) config.address = arguments.address;
   if (!arguments.status_address.empty()) config.status_address = arguments.status_address;
   if (config.status_address == kNoAddress) config.status_address.clear();
@@ -218,11 +224,14 @@ RealOptions SearchOptions(const ClusterConfig& cluster, StoreId store) {
 }
 
 /// Runs before the store's process exists, so that one that is refused has made no directory and greeted nobody.
-Status CheckIdIsFree(const ClusterConfig& cluster, const StoreConfig& config, const std::string& listen_address) {
+Status CheckMayStart(const ClusterConfig& cluster, const StoreConfig& config, const std::string& listen_address,
+                     bool is_blank) {
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<RealProcess> process,
                           RealProcess::Create(SearchOptions(cluster, config.store)));
   const Status is_free = process->RunFiber([&](Runtime& client) {
-    return DuplicateSearch({.client = client, .listen_address = listen_address}, config).CheckBeforeStart();
+    const DuplicateSearch::Parts parts{.client = client, .listen_address = listen_address};
+    ORRERY_RETURN_IF_ERROR(DuplicateSearch(parts, config).CheckBeforeStart());
+    return is_blank ? CheckNewStoreSettings(client, config) : Status::Ok();
   });
   // Its end waits for name lookups under way.
   DestroyWithin(milliseconds(200), std::move(process));
@@ -247,7 +256,11 @@ Status RunStoreOnce(const ClusterConfig& cluster, const StoreArguments& argument
   if (std::error_code absent; std::filesystem::is_directory(options.data_directory, absent)) {
     ORRERY_RETURN_IF_ERROR(DirectoryLock::Take(options.data_directory).status());
   }
-  ORRERY_RETURN_IF_ERROR(CheckIdIsFree(cluster, config, listen_address.empty() ? config.address : listen_address));
+  std::error_code unknown;
+  const bool is_blank = !std::filesystem::exists(options.data_directory + "/" + kStoreIdentFile, unknown);
+  config.declared.is_encrypted = config.has_master_keys;  // That holds for a new directory.
+  ORRERY_RETURN_IF_ERROR(CheckMayStart(cluster, config, listen_address.empty() ? config.address : listen_address,
+                                       is_blank && config.start == StartMode::kNew));
   ORRERY_ASSIGN_OR_RETURN(const bool lacks_tikv_address,
                           DeriveAddresses(cluster, arguments, options.data_directory, config));
   if (!listen_address.empty()) ListenApart(listen_address, config, arguments, options);
@@ -262,6 +275,7 @@ Status RunStoreOnce(const ClusterConfig& cluster, const StoreArguments& argument
   }
   options.network.arriving_bytes_max = config.options.buffer_bytes_max / 2;
   ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, RealProcess::Create(options));
+  config.declared.is_encrypted = process->is_encrypted();
   TuneAllocator(config.options.memory_bytes);
   if (!IsOptimized()) ORRERY_LOG(process->runtime().log, LogLevel::kWarn, "store", "{}", kUnoptimizedWarning);
   WarnOfOpenPorts(process->runtime().log, config, options);
@@ -337,13 +351,15 @@ Status CheckDoorsAreFree(const StoreConfig& config, const RealOptions& options) 
 Result<joining::Place> FindOwnPlace(const StoreSettings& settings, const Status& refusal) {
   StoreArguments stand_in = settings.arguments;
   stand_in.id = settings.cluster.stores.front().id.value();
-  ORRERY_ASSIGN_OR_RETURN(const StoreConfig config, ConfigOf(settings.cluster, stand_in));
-  ORRERY_RETURN_IF_ERROR(RedisPassword(settings.cluster).status());  // A wrong value must show before `ctl init`.
+  ORRERY_ASSIGN_OR_RETURN(StoreConfig config, ConfigOf(settings.cluster, stand_in));
+  // A wrong value must show before `ctl init`.
+  ORRERY_ASSIGN_OR_RETURN(config.redis_password, RedisPassword(settings.cluster));
   ORRERY_RETURN_IF_ERROR(CheckMounted(stand_in.data_directory));
   ORRERY_RETURN_IF_ERROR(CheckDataFormat(stand_in.data_directory));
   ORRERY_ASSIGN_OR_RETURN(const RealOptions options, JoiningProcessOptions(settings, config));
   ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<RealProcess> process, RealProcess::Create(options));
   ORRERY_RETURN_IF_ERROR(CheckDoorsAreFree(config, options));
+  config.declared.is_encrypted = process->is_encrypted();
   const joining::JoinOptions join{.join = settings.join,
                                   .address = config.address,
                                   .status_address = config.status_address,
@@ -351,7 +367,8 @@ Result<joining::Place> FindOwnPlace(const StoreSettings& settings, const Status&
                                   .rejoins = settings.arguments.rejoins,
                                   .needs_root = config.requires_certificates,
                                   .refusal = refusal,
-                                  .store = config.options};
+                                  .store = config.options,
+                                  .settings = OwnSettingsOf(config)};
   joining::Place place;
   const Status status = process->RunFiber([&](Runtime& runtime) {
     RealDialer dialer(*process, DialerTlsOptionsOf(settings.cluster.cluster_tls, {.store = kAnyStore}));

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "api/pd/shared_settings.h"
 #include "cli/common/checks.h"
 #include "cli/common/cluster_file.h"
 #include "cli/common/endpoints.h"
@@ -15,6 +16,7 @@
 #include "cli/common/input_file.h"
 #include "runtime/base/user_text.h"
 #include "server/redis/cluster/door_name.h"
+#include "server/setting_scopes.h"
 #include "server/table_reader.h"
 
 namespace orrery::cli {
@@ -23,7 +25,7 @@ namespace {
 constexpr int kDefaultStatusPort = 7780;
 constexpr std::pair<const char*, int> kDefaultDoorPorts[] = {
     {kRedisDoor, 6379}, {kTikvDoor, 20160}, {kPdDoor, 2379}, {kPdRawDoor, 2389}, {kPdV2Door, 2399}};
-constexpr uint32_t kJoinedCopies = 3;  ///< Of each region, and of the placement driver.
+constexpr uint32_t kJoinedCopies = 3;  ///< Of each region.
 
 Status WrongSetting(std::string message) {
   return {StatusCode::kInvalidArgument, std::move(message)};
@@ -111,11 +113,12 @@ toml::table& SectionOf(toml::table& root, std::string_view section) {
 std::string SettingWithin(const std::string& value) {
   const bool is_quoted = value.size() > 1 && (value.front() == '"' || value.front() == '\'') &&
                          value.find(value.front(), 1) == value.size() - 1;
-  const std::string sections = "(?:auth|cluster_tls|encryption|limits|placement|raft|redis|storage|tls)";
-  const std::regex setting(R"((?:[,;\n]\s{0,64}(name)|[,;\s]()" + sections + R"(\.\w{1,64}))\s{0,64}=)");
-  std::smatch found;
-  if (is_quoted || !std::regex_search(value, found, setting)) return "";
-  return found[1].str() + found[2].str();
+  if (is_quoted) return "";
+  const std::regex setting(R"((?:[,;\n]\s{0,64}(name)|[,;\s]((\w{1,64})\.\w{1,64}))\s{0,64}=)");
+  for (std::sregex_iterator found(value.begin(), value.end(), setting), end; found != end; ++found) {
+    if ((*found)[1].matched || IsConfigSection(found->str(3))) return found->str(1) + found->str(2);
+  }
+  return "";
 }
 
 Status ApplySetting(const std::string& setting, toml::table& root) {
@@ -187,7 +190,6 @@ Status CompleteAccessControl(toml::table& root) {
 Result<ClusterConfig> Configure(toml::table& root, const StoreArguments& arguments, bool joins) {
   const bool has_file = !root.empty();
   if (joins) AddStandIn(arguments, root);
-  if (!has_file) SectionOf(root, "placement").insert("pd_members", kJoinedCopies);
   if (!arguments.certificates.empty()) {
     SectionOf(root, "cluster_tls").insert_or_assign("directory", arguments.certificates);
     SectionOf(root, "tls").insert_or_assign("directory", arguments.certificates);
@@ -210,14 +212,14 @@ Result<ClusterConfig> Configure(toml::table& root, const StoreArguments& argumen
 
 void StoreSettings::TakePlace(const joining::Place& place) {
   arguments.id = place.store.value();
-  arguments.is_new = false;
+  arguments.insists = std::exchange(arguments.is_new, false);
   cluster.cluster = place.cluster;
   cluster.stores.clear();
   for (const StoreAddress& each : place.known.stores) {
     if (!each.address.empty()) cluster.stores.push_back({.id = each.store, .address = each.address});
   }
   cluster.placement.members = place.known.drivers;
-  if (states_replicas) return;
+  if (cluster.stated_settings.contains("replicas")) return;
   const size_t stores = std::max(place.known.drivers.size(), place.known.stores.size());
   cluster.placement.replicas = static_cast<uint32_t>(std::min<size_t>(kJoinedCopies, stores));
 }
@@ -259,7 +261,10 @@ Result<StoreSettings> LoadStoreSettings(const StoreArguments& given) {
     ORRERY_ASSIGN_OR_RETURN(root, ParseToml(text, given.config_path));
   }
   ORRERY_ASSIGN_OR_RETURN(settings.cluster, Configure(root, arguments, joins));
-  settings.states_replicas = static_cast<bool>(root.at_path("placement.replicas"));
+  if (PlacementConfig& placement = settings.cluster.placement; !has_file && !root.at_path("placement.pd_members")) {
+    placement.derives_pd_members = true;
+    placement.pd_members = PdMembersFor(placement.replicas);
+  }
   return settings;
 }
 

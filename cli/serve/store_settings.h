@@ -15,7 +15,6 @@ struct StoreSettings {
   std::vector<std::string> join;  ///< Empty: the cluster file says where the cluster is.
   /// With `join` it has a stand-in for the cluster's id and for its stores, until TakePlace.
   ClusterConfig cluster;
-  bool states_replicas = false;  ///< placement.replicas is set.
 
   /// Makes these the settings of the store that has found `place`.
   void TakePlace(const joining::Place& place);

@@ -114,11 +114,6 @@ void PdLeader::OnLeadershipBegins(Leadership& leadership) {
   RaiseLimits();
   loop_ = runtime_.domain.Spawn({"placement driver", leadership.term().value()}, [this] { Run(); });
   clocks_ = runtime_.domain.Spawn({"majority clock", leadership.term().value()}, [this] { FollowMajorityClock(); });
-  if (state.cluster().cluster.valid() && state.cluster().replicas != facts_.replicas) {
-    ORRERY_LOG(runtime_.log, LogLevel::kWarn, "pd",
-               "placement.replicas = {} counts only for a new cluster; this one has {}: see ctl config",
-               facts_.replicas, state.cluster().replicas);
-  }
 }
 
 void PdLeader::OnLeadershipEnds(RegionId) {
@@ -162,6 +157,7 @@ void PdLeader::Run() {
     };
     Decide(initialise, Basis::kLocalState).IgnoreError();  // The next round tries again, or who leads next.
     RecordEra().IgnoreError();
+    RecordAgreement().IgnoreError();
     RaiseLimits();
     FoundFirstRegions();
     if (facts_.plans) coordinator_->Tick(runtime_.clock.Now());

@@ -11,6 +11,7 @@
 #include "pd/decisions.h"
 #include "pd/id_pool.h"
 #include "pd/service/majority_clock.h"
+#include "pd/settings_agreement.h"
 #include "pd/state/pd_state.h"
 #include "pd/timestamp_oracle.h"
 #include "raft/region/leadership.h"
@@ -76,12 +77,21 @@ class PdLeader final : public LeadershipListener {
     uint32_t prepared_version = kFirstClusterVersion;
     uint32_t replicas = 0;    ///< Of data regions.
     bool is_founder = false;  ///< `ctl init` has adopted this directory.
+    StoreOrigin origin = {};
+    bool insists = false;  ///< The origin of the id's earlier directory does not matter.
   };
-  /// 0 once the store is registered; else the version that it must prepare first. Errors of DecideRegister and
-  /// CheckStoreVersion, and kConflict for an unknown store that holds replicas, or a founder that was replaced.
+  /// 0 once the store is registered; else the version that it must prepare first. Errors of DecideRegister,
+  /// CheckStoreVersion, CheckOrigin and CheckAdmitted, and kConflict for an unknown store that holds replicas, or a
+  /// founder that was replaced.
   Result<uint32_t> Register(const Registration& store, const StoreProgram& program);
-  /// Errors of DecideVersion; kVersionMismatch.
-  Status FinalizeVersion(uint32_t version, const std::vector<StoreLife>& prepared);
+  /// Errors of DecideVersion; kVersionMismatch. `processes` has the settings of those that have told them.
+  Status FinalizeVersion(uint32_t version, const std::vector<StoreLife>& prepared,
+                         const std::vector<ProcessRecord>& processes = {});
+  /// Judges and records the settings of a process, as DecideAdmission does, and sets `verdict`. Returns the cluster's.
+  /// Linearizable.
+  Result<SettingMap> Admit(const ProcessRecord& applicant, Status& verdict);
+  /// Takes new values for those of Facts. Does not suspend.
+  void Reconfigure(uint64_t split_bytes, bool moves_members);
   /// How far the timestamps are ahead of the majority's clocks; 0 if they are not, or these are unknown. Does not
   /// suspend.
   uint64_t LeadMs() const;
@@ -89,7 +99,7 @@ class PdLeader final : public LeadershipListener {
   /// kInvalidArgument: that is over ten years ahead. kTimeout.
   Result<uint64_t> AdvanceTime(uint64_t ms, Deadline deadline);
   struct SettingsView {
-    std::map<std::string, std::string> settings;
+    SettingMap settings;
     LogIndex revision;
     bool outdated = false;  ///< Nothing was changed, because the request named another revision.
   };
@@ -167,6 +177,7 @@ class PdLeader final : public LeadershipListener {
   void BeginEra(const PdState& state);
   Status RecordEra();
   void FoundFirstRegions();
+  Status RecordAgreement();
   std::vector<StoreLife> Alive() const;
   uint64_t CalendarMs() const;
   uint64_t MajorityMs() const;

@@ -1,9 +1,11 @@
 // The placement driver's leader and the cluster as a whole: its version, its settings and its time.
 
 #include <algorithm>
+#include <iterator>
 
 #include "pd/service/pd_leader.h"
 #include "pd/settings.h"
+#include "pd/store_origins.h"
 #include "pd/version_decisions.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
@@ -57,7 +59,13 @@ Result<uint32_t> PdLeader::Register(const Registration& store, const StoreProgra
     }
     ORRERY_ASSIGN_OR_RETURN(PdCommand command, DecideRegister(state, store, Alive()));
     to_prepare = program.prepared_version < state.version() ? state.version() : 0;
-    if (to_prepare != 0) command.records.clear();
+    if (!program.insists) ORRERY_RETURN_IF_ERROR(CheckOrigin(state, store, program.origin));
+    if (to_prepare != 0) return PdCommand();
+    // A registered directory keeps its replicas in any case, and its admission alone decides whether it serves.
+    if (known == state.stores().end() || known->second.life != store.life) {
+      ORRERY_RETURN_IF_ERROR(CheckAdmitted(state, store.life));
+    }
+    if (auto record = RecordOrigin(state, store.life, program.origin)) command.records.emplace_back(*std::move(record));
     return command;
   };
   // The placement driver gives replicas only to registered stores. An operator may not have waited for that.
@@ -72,15 +80,21 @@ Result<uint32_t> PdLeader::Register(const Registration& store, const StoreProgra
   return to_prepare;
 }
 
-Status PdLeader::FinalizeVersion(uint32_t version, const std::vector<StoreLife>& prepared) {
+Status PdLeader::FinalizeVersion(uint32_t version, const std::vector<StoreLife>& prepared,
+                                 const std::vector<ProcessRecord>& processes) {
   if (version > kClusterVersion) {
     return Status(StatusCode::kVersionMismatch, "cluster version " + std::to_string(version) + " is not supported");
   }
   if (!leads()) return NotLeading();
   if (version <= state_of_().version()) return Status::Ok();  // Without waiting for other decisions.
   ORRERY_PROBE(runtime_.probes, "pd.version.proposed");
-  const auto decide = [&](const PdState& state) {
-    return DecideVersion(state, version, prepared, leadership_->region().members);
+  const auto decide = [&](const PdState& state) -> Result<PdCommand> {
+    const std::vector<RegionMember>& members = leadership_->region().members;
+    ORRERY_ASSIGN_OR_RETURN(PdCommand command, DecideVersion(state, version, prepared, members));
+    if (Has(version, Feature::kClusterSettings) && !Has(state.version(), Feature::kClusterSettings)) {
+      std::ranges::move(FirstAgreement(state, members, processes), std::back_inserter(command.records));
+    }
+    return command;
   };
   // The log may still hold a member that was added before this process was prepared.
   ORRERY_RETURN_IF_ERROR(Decide(decide, Basis::kAppliedLog));
@@ -88,17 +102,48 @@ Status PdLeader::FinalizeVersion(uint32_t version, const std::vector<StoreLife>&
   return Status::Ok();
 }
 
+Result<SettingMap> PdLeader::Admit(const ProcessRecord& applicant, Status& verdict) {
+  constexpr Duration kServingWithin = seconds(3);
+  const auto decide = [&](const PdState& state) {
+    std::set<StoreId> serving;
+    for (const auto& [id, store] : coordinator_->view().stores()) {
+      if (store.has_reported && store.silent < kServingWithin) serving.insert(id);
+    }
+    AdmissionDecision decision = DecideAdmission(state, leadership_->region().members, applicant, serving);
+    verdict = std::move(decision.verdict);
+    return std::move(decision.command);
+  };
+  if (!leads()) return NotLeading();
+  // The usual question must not queue behind decisions that wait for a slow log.
+  ORRERY_RETURN_IF_ERROR(IsAdmittedAlready(state_of_(), applicant) ? ConfirmLeadership() : Decide(decide));
+  if (!leads()) return NotLeading();
+  return ClusterSettingsOf(state_of_());
+}
+
+/// Agreement may also come about without an admission: the last store that differed is removed, say.
+Status PdLeader::RecordAgreement() {
+  return Decide([this](const PdState& state) { return DecideAgreement(state, leadership_->region().members); },
+                Basis::kLocalState);
+}
+
+void PdLeader::Reconfigure(uint64_t split_bytes, bool moves_members) {
+  facts_.split_bytes = split_bytes;
+  facts_.moves_members = moves_members;
+  if (coordinator_) coordinator_->set_split_bytes(split_bytes);
+}
+
 Result<PdLeader::SettingsView> PdLeader::ChangeSettings(const std::map<std::string, std::string>& changes,
                                                         LogIndex revision) {
   SettingsView view;
   ORRERY_RETURN_IF_ERROR(Decide([&](const PdState& state) -> Result<PdCommand> {
-    ORRERY_ASSIGN_OR_RETURN(PdCommand command, DecideSettings(state, changes));
+    ORRERY_ASSIGN_OR_RETURN(PdCommand command, DecideSettings(state, changes, leadership_->region().members));
     view.outdated = !command.records.empty() && state.decided_at() != revision;
     if (view.outdated) command.records.clear();
     return command;
   }));
   if (!leads()) return NotLeading();
-  view.settings = SettingsOf(state_of_());
+  view.settings = ClusterSettingsOf(state_of_());
+  for (auto& [name, text] : SettingsOf(state_of_())) view.settings[name].text = std::move(text);
   view.revision = state_of_().decided_at();
   return view;
 }

@@ -58,7 +58,9 @@ Result<clusterpb::RegisterStoreResponse> ServeRegisterStore(PdLeader& leader,
   const PdLeader::StoreProgram program{.version_max = request.version_max(),
                                        .prepared_version = request.prepared_version(),
                                        .replicas = request.replicas(),
-                                       .is_founder = request.founder()};
+                                       .is_founder = request.founder(),
+                                       .origin = {OriginKindOf(request.origin()), StoreId(request.shard_of())},
+                                       .insists = request.insists()};
   ORRERY_ASSIGN_OR_RETURN(const uint32_t to_prepare, leader.Register(store, program));
   clusterpb::RegisterStoreResponse response;
   response.set_prepare_version(to_prepare);
@@ -113,12 +115,29 @@ Result<clusterpb::ReportRegionsResponse> ServeReportRegions(PdLeader& leader,
   return response;
 }
 
+ProcessRecord ProcessRecordOf(const clusterpb::Process& process) {
+  return {.life = {StoreId(process.store()), Incarnation(process.incarnation())},
+          .settings = SettingMapOf(process.settings())};
+}
+
+Result<clusterpb::AdmitResponse> ServeAdmit(PdLeader& leader, const clusterpb::AdmitRequest& request) {
+  Status verdict;
+  ORRERY_ASSIGN_OR_RETURN(const SettingMap settings, leader.Admit(ProcessRecordOf(request.process()), verdict));
+  clusterpb::AdmitResponse response;
+  response.set_refusal(std::string(verdict.message()));
+  response.set_waits(verdict.code() == StatusCode::kUnavailable);
+  ToMessages(settings, *response.mutable_settings());
+  return response;
+}
+
 Status ServeFinalizeVersion(PdLeader& leader, const clusterpb::FinalizeVersionRequest& request) {
   std::vector<StoreLife> prepared;
+  std::vector<ProcessRecord> processes;
   for (const clusterpb::Process& process : request.prepared()) {
     prepared.push_back({StoreId(process.store()), Incarnation(process.incarnation())});
+    if (!process.settings().empty()) processes.push_back(ProcessRecordOf(process));
   }
-  return leader.FinalizeVersion(request.version(), prepared);
+  return leader.FinalizeVersion(request.version(), prepared, processes);
 }
 
 Result<clusterpb::Settings> ServeSettings(PdLeader& leader, const clusterpb::Settings& request) {
@@ -129,11 +148,7 @@ Result<clusterpb::Settings> ServeSettings(PdLeader& leader, const clusterpb::Set
   clusterpb::Settings response;
   response.set_revision(view.revision.value());
   response.set_outdated(view.outdated);
-  for (const auto& [name, value] : view.settings) {
-    clusterpb::Setting& setting = *response.add_settings();
-    setting.set_name(name);
-    setting.set_value(value);
-  }
+  ToMessages(view.settings, *response.mutable_settings());
   return response;
 }
 
@@ -157,6 +172,7 @@ void PdService::RegisterClusterMethods(RpcServer& server) {
   add(ClusterMethod::kReportRegions, ServeReportRegions);
   add(ClusterMethod::kFinalizeVersion, ServeFinalizeVersion);
   add(ClusterMethod::kSettings, ServeSettings);
+  add(ClusterMethod::kAdmit, ServeAdmit);
   const auto refused = [this](const Status& status) { return Refused(status); };
   Add<accesspb::FetchRequest>(
       server, AccessMethod::kRead, refused,

@@ -7,6 +7,7 @@
 #include "raft/region/error_reply.h"
 #include "raft/region/store/store.h"
 #include "runtime/base/metrics.h"
+#include "runtime/base/parse_digits.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/log.h"
@@ -118,9 +119,16 @@ Result<GarbageOrders> TxnDriver::HearGarbage(const GarbageReport& report) {
   return GarbageOrders{.safe = safe, .removable = removable_};
 }
 
+/// The process's own copy of the cluster's value may be seconds old, and what is collected does not come back.
+Duration TxnDriver::Retention() const {
+  const SettingValue* const decided = FindValue(State().settings(), "versions_kept_ms");
+  const std::optional<uint32_t> ms = decided == nullptr ? std::nullopt : ParseDigits<uint32_t>(decided->text);
+  return ms ? milliseconds(*ms) : parts_.retention;
+}
+
 uint64_t TxnDriver::RetainedSinceMs() const {
   const uint64_t now_ms = ReachedMs(State());
-  return now_ms - std::min(now_ms, static_cast<uint64_t>(parts_.retention / milliseconds(1)));
+  return now_ms - std::min(now_ms, static_cast<uint64_t>(Retention() / milliseconds(1)));
 }
 
 const ServiceSafePoint* TxnDriver::HoldingService() const {
@@ -187,9 +195,9 @@ void TxnDriver::WriteMetrics(MetricsText& text) {
 void TxnDriver::RaiseSafePoint(bool tikv_clients) {
   const PdState& state = State();
   // A new cluster has nothing to collect, and a safe point from before its creation would only turn services away.
-  const bool just_started = parts_.runtime.clock.Now() - started_ < std::min(parts_.retention, kFirstSafePointDelayMax);
+  const bool just_started = parts_.runtime.clock.Now() - started_ < std::min(Retention(), kFirstSafePointDelayMax);
   if (raising_ || (tikv_clients && just_started && state.gc_safe_point() == Timestamp())) return;
-  const auto retention_ms = static_cast<uint64_t>(parts_.retention / milliseconds(1));
+  const auto retention_ms = static_cast<uint64_t>(Retention() / milliseconds(1));
   const uint64_t wanted_ms = RetainedSinceMs();
   if (wanted_ms < PhysicalMs(state.gc_safe_point()) + retention_ms / kStepsPerRetention) return;
   raising_ = true;

@@ -23,8 +23,8 @@ class TxnDriver {
     Runtime& runtime;
     PdLeader& leader;
     Store& store;
-    /// How long old versions are kept, at least.
-    Duration retention;
+    /// How long old versions are kept, at least, unless the cluster has decided that. It may change.
+    const Duration& retention;
     /// Whether transactional TiKV clients can connect. They poll the safe point, and expect none in a new cluster.
     bool tikv_clients = false;
   };
@@ -47,6 +47,7 @@ class TxnDriver {
   Result<GarbageOrders> HearGarbage(const GarbageReport& report);
   /// Requires: this process leads.
   const PdState& State() const;
+  Duration Retention() const;
   /// Where the retention alone would put the safe point, in milliseconds since 1970.
   uint64_t RetainedSinceMs() const;
   /// The service that keeps the safe point from there, or null. Valid until the next suspension.

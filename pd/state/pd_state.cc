@@ -56,6 +56,17 @@ void PdState::Take(const IdsBelow& record, RowSink rows) {
   PutRow(record, rows);
 }
 
+void PdState::Take(const ProcessRecord& process, RowSink rows) {
+  processes_[process.life.store] = process;
+  PutRow(process, rows);
+}
+
+void PdState::Take(const SettingsRecord& record, RowSink rows) {
+  settings_ = record.settings;
+  if (settings_.empty()) return rows(RecordName(record), std::nullopt);
+  PutRow(record, rows);
+}
+
 void PdState::Take(const PdConfig& config, RowSink rows) {
   config_ = config;
   PutRow(config, rows);
@@ -139,6 +150,8 @@ void PdState::VisitRows(RowSink visit) const {
   PutRow(IdsBelow{ids_below_}, visit);
   for (const auto& [name, id] : keyspaces_) PutRow(KeyspaceRecord{.name = name, .id = id}, visit);
   for (const auto& [id, life] : keyspace_lives_) PutRow(life, visit);
+  for (const auto& [id, process] : processes_) PutRow(process, visit);
+  if (!settings_.empty()) PutRow(SettingsRecord{settings_}, visit);
   PutRow(config_, visit);
   if (policy_) PutRow(*policy_, visit);
   for (const auto& [id, region] : regions_.by_id()) PutRow(region, visit);

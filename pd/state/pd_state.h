@@ -43,6 +43,11 @@ class PdState {
   /// members may differ in it.
   uint64_t first_limit_ms() const { return first_limit_ms_; }
 
+  /// Also those of stores that were removed, or have not registered.
+  const std::map<StoreId, ProcessRecord>& processes() const { return processes_; }
+  /// As in SettingsRecord. ClusterSettingsOf (pd/settings_agreement.h) gives all values.
+  const SettingMap& settings() const { return settings_; }
+
   /// Users and roles; revision 0 until they are first changed.
   const AccessRecord& access() const { return access_; }
 
@@ -63,6 +68,8 @@ class PdState {
   void Take(const ClusterFacts& facts, RowSink rows);
   void Take(const GcSafePoint& record, RowSink rows);
   void Take(const IdsBelow& record, RowSink rows);
+  void Take(const ProcessRecord& process, RowSink rows);
+  void Take(const SettingsRecord& record, RowSink rows);
   void Take(const PdConfig& config, RowSink rows);
   void Take(const PdPolicy& policy, RowSink rows);
   void Take(const Region& region, RowSink rows);
@@ -82,6 +89,8 @@ class PdState {
   uint64_t ids_below_ = kFirstFreeId;
   uint64_t timestamps_below_ms_ = 0;
   std::map<StoreId, StoreRecord> stores_;
+  std::map<StoreId, ProcessRecord> processes_;
+  SettingMap settings_;
   RegionMap<Region> regions_;
   Timestamp gc_safe_point_;
   std::map<std::string, ServiceSafePoint> services_;

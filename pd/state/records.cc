@@ -28,6 +28,30 @@ std::map<std::string, std::string> DecodeTexts(Decoder& in) {
   return texts;
 }
 
+void EncodeSettings(const SettingMap& settings, Encoder& out) {
+  out.Varint(settings.size());
+  for (const auto& [name, value] : settings) {
+    out.LengthPrefixed(name).LengthPrefixed(value.text).Fixed8(value.is_explicit ? 1 : 0);
+  }
+}
+
+SettingMap DecodeSettings(Decoder& in) {
+  SettingMap settings;
+  for (uint64_t left = in.Varint(); left > 0 && in.ok(); --left) {
+    SettingValue& value = settings[std::string(in.LengthPrefixed())];
+    value = {.text = std::string(in.LengthPrefixed()), .is_explicit = in.Fixed8() != 0};
+  }
+  return settings;
+}
+
+void EncodeFields(const ProcessRecord& process, Encoder& out) {
+  out.Varint(process.life.store.value()).Fixed64(process.life.incarnation.value());
+  out.Fixed8(static_cast<uint8_t>(process.origin.kind)).Varint(process.origin.shard_of.value());
+  EncodeSettings(process.settings, out);
+}
+void EncodeFields(const SettingsRecord& record, Encoder& out) {
+  EncodeSettings(record.settings, out);
+}
 void EncodeFields(const ClusterFacts& facts, Encoder& out) {
   out.Varint(facts.cluster.value()).Varint(facts.replicas).Varint(facts.founding.size());
   for (const Region& region : facts.founding) EncodeRegion(region, out);
@@ -167,6 +191,11 @@ Result<PdRecord> DecodeFields(char kind, Decoder& in) {
                                    .name = std::string(in.LengthPrefixed()),
                                    .created = Timestamp(in.Varint()),
                                    .deleted = Timestamp(in.Varint())});
+    case 'm':
+      return PdRecord(ProcessRecord{.life = {StoreId(in.Varint()), Incarnation(in.Fixed64())},
+                                    .origin = {OriginKindOf(in.Fixed8()), StoreId(in.Varint())},
+                                    .settings = DecodeSettings(in)});
+    case 'n': return PdRecord(SettingsRecord{DecodeSettings(in)});
     case 'o': return DecodeConfig(in);
     case 'p':
       return PdRecord(PdPolicy{.merge_bytes = in.Fixed32(),
@@ -202,6 +231,8 @@ struct Namer {
   Bytes operator()(const ClusterFacts&) const { return "c"; }
   Bytes operator()(const GcSafePoint&) const { return "g"; }
   Bytes operator()(const IdsBelow&) const { return "i"; }
+  Bytes operator()(const ProcessRecord& process) const { return Numbered('m', process.life.store.value()); }
+  Bytes operator()(const SettingsRecord&) const { return "n"; }
   Bytes operator()(const PdConfig&) const { return "o"; }
   Bytes operator()(const PdPolicy&) const { return "p"; }
   Bytes operator()(const Region& region) const { return RegionRecordName(region.id); }

@@ -8,6 +8,8 @@
 
 #include "api/cluster_version.h"
 #include "api/pd/moment.h"
+#include "api/pd/shared_settings.h"
+#include "api/pd/store_origin.h"
 #include "api/region.h"
 #include "api/timestamp.h"
 #include "pd/state/config.h"
@@ -24,6 +26,8 @@
 ///   "i"                         ids below this were or may have been given out
 ///   "k" keyspace                its number; also the records of deleted keyspaces (keyspaces.h)
 ///   "l" keyspace (8, big-endian) when it was created and deleted, if that happened from cluster version 4 on
+///   "m" store (8, big-endian)   the origin and the settings of a process; absent below cluster version 5
+///   "n"                         the cluster's settings and requirements; absent below cluster version 5
 ///   "o"                         configuration
 ///   "p"                         policy; absent until it is first changed
 ///   "r" region (8, big-endian)  region
@@ -127,9 +131,24 @@ struct Timeline {
   friend bool operator==(const Timeline&, const Timeline&) = default;
 };
 
-using PdRecord =
-    std::variant<ClusterFacts, GcSafePoint, IdsBelow, PdConfig, Region, StoreRecord, TimestampsBelow, ServiceSafePoint,
-                 KeyspaceRecord, ClusterVersion, PdPolicy, AccessRecord, Timeline, KeyspaceLife>;
+/// What PD knows of a store, or of a member without data, beside its registration. Proposed from cluster version 5 on.
+struct ProcessRecord {
+  StoreLife life;  ///< The incarnation is that of the directory with which `settings` were reported.
+  StoreOrigin origin = {};
+  SettingMap settings = {};  ///< Its own.
+  friend bool operator==(const ProcessRecord&, const ProcessRecord&) = default;
+};
+
+/// The shared settings that the cluster has decided. Those of the kind kPdValue are here only to mark them as explicit,
+/// without a text. Proposed only from cluster version 5 on.
+struct SettingsRecord {
+  SettingMap settings;
+  friend bool operator==(const SettingsRecord&, const SettingsRecord&) = default;
+};
+
+using PdRecord = std::variant<ClusterFacts, GcSafePoint, IdsBelow, PdConfig, Region, StoreRecord, TimestampsBelow,
+                              ServiceSafePoint, KeyspaceRecord, ClusterVersion, PdPolicy, AccessRecord, Timeline,
+                              KeyspaceLife, ProcessRecord, SettingsRecord>;
 
 Bytes RecordName(const PdRecord& record);
 Bytes EncodeRecord(const PdRecord& record);

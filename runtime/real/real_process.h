@@ -57,6 +57,8 @@ class RealProcess {
 
   /// What the node sees. Use it only from the loop's thread.
   Runtime& runtime();
+  /// Whether the data directory is encrypted.
+  bool is_encrypted() const;
   /// The Network's address as bound, "host:port"; empty for a client.
   const std::string& listen_address() const;
   /// Read from the loop's thread, or after Run().

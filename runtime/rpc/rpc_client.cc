@@ -100,6 +100,7 @@ Status RpcClient::CheckBeforeSending(Endpoint to, ByteView request, Deadline dea
 void RpcClient::Start(Endpoint to, RpcMethod method, ByteView request, Deadline deadline, Waiter waiter) {
   ++counts_.calls;
   Status refused = CheckBeforeSending(to, request, deadline);
+  if (refused.ok() && send_check_) refused = send_check_(method);
   if (refused.ok()) refused = kUnsentErrors.Draw(method.number());
   if (!refused.ok()) return waiter.Tell(RpcReply(std::move(refused)));
   RpcEnvironment& environment = transport_.environment();

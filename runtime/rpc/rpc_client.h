@@ -85,6 +85,10 @@ class RpcClient {
   /// suspend nor destroy the client. Does not suspend.
   void CallThen(Endpoint to, RpcMethod method, ByteView request, Deadline deadline, std::function<void(RpcReply)> done);
 
+  /// From now on a request is sent only if `check` returns Ok for its method, and otherwise fails with that error.
+  /// `check` must not suspend.
+  void set_send_check(std::function<Status(RpcMethod)> check) { send_check_ = std::move(check); }
+
   /// Counts up from 1. Tells apart the objects that share this client, where each needs randomness of its own.
   uint64_t NextUser() { return ++users_; }
 
@@ -123,6 +127,7 @@ class RpcClient {
 
   RpcTransport& transport_;
   RpcClientOptions options_;
+  std::function<Status(RpcMethod)> send_check_;
   uint64_t nonce_;
   uint64_t last_sequence_ = 0;
   uint64_t users_ = 0;

@@ -14,6 +14,7 @@ StoreCleanup::StoreCleanup(StoreData& data, RpcClient& rpc, PdClient* pd)
     : runtime_(data.runtime()),
       raw_(data.runtime(), data.raw(), data.time()),
       versions_(data.config().placement.versions_kept) {
+  data.settings().Subscribe([this, &data] { versions_.set_retention(data.config().placement.versions_kept); });
   std::vector<CleanupTask*> tasks = {&raw_};
   if (const std::optional<DriverHint>& hint = data.driver_hint(); hint && pd != nullptr) {
     tasks.push_back(&redis_.emplace(runtime_, data.time(), NewClusterRedisStorage(runtime_, rpc, *pd, hint->members)));

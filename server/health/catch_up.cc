@@ -15,9 +15,8 @@ std::string WhyStateIsUnknown(const ClusterFindings& findings, const ReplicaCens
   const StoreFindings* const own = findings.Find(store);
   if (own == nullptr) return fmt::format("store {} is not part of the cluster yet", store.value());
   if (!own->reached.ok()) return fmt::format("store {} does not answer", store.value());
-  for (const StoreFindings& other : findings.stores) {
-    if (!other.reached.ok() || other.activity() != nullptr) continue;
-    return fmt::format("store {} runs a release that does not report who is caught up", other.overview.store.value());
+  if (const StoreId old = findings.StoreWithoutActivity(); old.valid()) {
+    return fmt::format("store {} runs a release that does not report who is caught up", old.value());
   }
   if (findings.regions.empty()) return "the cluster has no regions yet";
   if (findings.has_pd && std::ranges::none_of(census.groups, &RegionGroup::placement_driver)) {

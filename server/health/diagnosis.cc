@@ -12,6 +12,7 @@
 #include "api/pd/pd_reports.h"
 #include "runtime/base/escape.h"
 #include "server/health/replica_census.h"
+#include "server/health/setting_differences.h"
 #include "server/health/unfinished_work.h"
 
 namespace orrery {
@@ -83,6 +84,21 @@ void CheckReplicas(const ClusterFindings& findings, const ReplicaCensus& census,
   if (unseen == 0) return;
   problems.push_back(
       {Severity::kCritical, "no_leader", fmt::format("no leader reports {} of the regions", unseen), kRestart});
+}
+
+/// Transactions, Redis and TiKV clients all need PD, so further replicas of the data do not keep them going.
+void CheckPdTolerance(const ClusterFindings& findings, const ReplicaCensus& census, Problems& problems) {
+  const auto pd =
+      std::ranges::find_if(census.groups, [](const auto& each) { return each.placement_driver && each.led; });
+  if (pd == census.groups.end() || pd->voters.empty() || findings.replicas == 0) return;
+  const size_t by_pd = (pd->voters.size() - 1) / 2;
+  const size_t by_data = (findings.replicas - 1) / 2;
+  if (by_pd >= by_data) return;
+  problems.push_back({Severity::kWarning, "few_pd_members",
+                      fmt::format("the data's {} replicas tolerate the loss of {} of the stores, but the placement "
+                                  "driver's {} members only that of {}",
+                                  findings.replicas, by_data, pd->voters.size(), by_pd),
+                      "add members with `ctl member add`, or have that done with `ctl config set pd_members=auto`"});
 }
 
 void CheckPresence(const StoreFindings& store, const ReplicaCensus& census, bool any_answers, Problems& problems) {
@@ -374,6 +390,8 @@ std::vector<Problem> Diagnose(const ClusterFindings& findings) {
                         "a new cluster needs `ctl init`, and as many stores as placement.replicas; if this one has "
                         "held data, bring back its other stores instead"});
   }
+  CheckPdTolerance(findings, census, problems);
+  std::ranges::move(DiagnoseSettings(findings), std::back_inserter(problems));
   CheckLinks(findings, problems);
   CheckClocks(findings, problems);
   CheckZones(findings, census, problems);

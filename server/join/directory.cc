@@ -19,10 +19,6 @@ StoreIdent IdentOf(const Place& place, Incarnation incarnation) {
 
 }  // namespace
 
-bool Place::IsProvisional() const {
-  return std::ranges::count(known.stores, StoreAddress{.store = store, .address = ""}) > 0;
-}
-
 void Place::SetAddress(StoreId of, const std::string& address) {
   std::erase_if(known.stores, [of](const StoreAddress& each) { return each.store == of; });
   known.stores.push_back({.store = of, .address = address});

@@ -22,9 +22,7 @@ struct Place {
   StoreId store;
   KnownCluster known;
 
-  /// Whether the directory got its id by joining, and has not heard from the placement driver since. Until then its
-  /// file CLUSTER lists the store itself without an address.
-  bool IsProvisional() const;
+  bool IsProvisional() const { return known.IsProvisional(store); }
   void SetAddress(StoreId of, const std::string& address);
 };
 

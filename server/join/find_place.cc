@@ -203,6 +203,7 @@ class PlaceSearch {
     ORRERY_ASSIGN_OR_RETURN(const ClusterLine line, dialer_.LineTo(*cluster));
     IdChoice choice(line, *cluster, stores, options_.address);
     ORRERY_RETURN_IF_ERROR(choice.Look());
+    ORRERY_RETURN_IF_ERROR(choice.CheckSettings(options_.settings));
     if (options_.insisted.valid()) return Insist(choice);
     ORRERY_ASSIGN_OR_RETURN(const StoreId store, ChooseId(choice));
     return choice.PlaceOf(store);
@@ -333,6 +334,7 @@ class PlaceSearch {
 
   Result<Place> BeginAnew(IdChoice& choice, const Place& old) {
     ORRERY_RETURN_IF_ERROR(CheckMayDiscard(choice, old));
+    ORRERY_RETURN_IF_ERROR(choice.CheckSettings(options_.settings));
     ORRERY_ASSIGN_OR_RETURN(const StoreId store, ChooseId(choice));
     Place place = choice.PlaceOf(store);
     Status status;

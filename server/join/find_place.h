@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "api/pd/shared_settings.h"
 #include "server/join/dialer.h"
 #include "server/join/directory.h"
 #include "server/store_config.h"
@@ -25,6 +26,7 @@ struct JoinOptions {
   /// Not ok: the store has just exited with this kConflict or kAlreadyExists.
   Status refusal = {};
   StoreOptions store = {};
+  SettingMap settings = {};  ///< The store's own. A directory gets no id unless they meet the cluster's requirements.
   /// For simulations, which name their stores in advance. If it is valid, it takes the place of a newly issued id.
   StoreId planned_id = {};
 };
@@ -36,8 +38,9 @@ struct JoinOptions {
 /// which is that of the runtime's network. It never founds a cluster. The log and the health checks say what it awaits.
 /// The process must be reachable as a blank one only if the directory is blank.
 ///
-/// Errors are final. kWrongTarget: the directory or --join is of another cluster. kConflict and kAlreadyExists: the
-/// cluster refuses this directory. kInvalidArgument, and the errors of the disk and of listening. Suspends.
+/// Errors are final. kWrongTarget: the directory or --join is of another cluster, or a requirement is not met.
+/// kConflict and kAlreadyExists: the cluster refuses this directory. kInvalidArgument, and the errors of the disk and
+/// of listening. Suspends.
 Result<Place> FindPlace(Runtime& runtime, Dialer& dialer, RpcTransport& transport, const JoinOptions& options);
 
 }  // namespace orrery::joining

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/kv_api.h"
+#include "api/pd/store_origin.h"
 #include "client/caller.h"
 #include "runtime/address_book.h"
 #include "runtime/base/probe.h"
@@ -13,6 +14,7 @@
 #include "runtime/runtime.h"
 #include "server/health/damage_repair.h"
 #include "server/health/rebuild_rules.h"
+#include "server/store/settings/admission_request.h"
 
 namespace orrery::joining {
 namespace {
@@ -100,6 +102,13 @@ StoreId IdChoice::OwnerOfAddress() const {
   return {};
 }
 
+Status IdChoice::CheckSettings(const SettingMap& own) {
+  const Result<AdmissionAnswer> answer = AskForAdmission(pd_, StoreLife(), own, Soon());
+  if (!answer.ok()) return DriverIsSilent(cluster_, answer.status());
+  if (!answer->verdict.ok()) ORRERY_PROBE(line_.runtime.probes, "server.join.requirement_unmet");
+  return answer->verdict;
+}
+
 Status IdChoice::CheckMayReplace(StoreId store) {
   // Then it can only be a member of the placement driver, which has answered without it.
   if (Find(store) == nullptr || overview_.regions.empty()) return Status::Ok();
@@ -112,9 +121,8 @@ Status IdChoice::CheckMayReplace(StoreId store) {
     }
     const std::vector<std::string> obstacles = ObstaclesToStopping(findings, store, Departure::kFailure);
     if (!obstacles.empty()) obstacle = obstacles.front();
-    for (const StoreFindings& other : findings.stores) {
-      if (!other.reached.ok() || other.activity() != nullptr) continue;
-      obstacle = fmt::format("store {} runs a release that does not report its replicas", other.overview.store.value());
+    if (const StoreId old = findings.StoreWithoutActivity(); old.valid()) {
+      obstacle = fmt::format("store {} runs a release that does not report its replicas", old.value());
     }
     return IsDispensable(findings, store, Departure::kFailure);
   };
@@ -138,7 +146,7 @@ Result<StoreId> IdChoice::ChooseId() {
     const Result<uint64_t> id = pd_.GetIds(1, Soon());
     if (!id.ok()) return DriverIsSilent(cluster_, id.status());
     // A cluster file may have given it to a store.
-    const StoreId store(*id);
+    const StoreId store(kJoinedIdsAbove + *id);
     if (Find(store) != nullptr || std::ranges::count(members_, store, &Member::store) > 0) continue;
     ORRERY_PROBE(line_.runtime.probes, "server.join.new_id");
     return store;

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "api/pd/shared_settings.h"
 #include "client/pd_client.h"
 #include "server/join/dialer.h"
 #include "server/join/directory.h"
@@ -27,6 +28,8 @@ class IdChoice {
   bool IsRunning(StoreId store);
   /// The store that has this process's address and was not removed; invalid if there is none.
   StoreId OwnerOfAddress() const;
+  /// kWrongTarget, which is final, if a new store with these settings would not meet a requirement of the cluster.
+  Status CheckSettings(const SettingMap& own);
   /// Ok if the cluster keeps every majority without the directory that `store` has had so far.
   Status CheckMayReplace(StoreId store);
   /// The owner's id if it may be replaced, and a new one if the address has no owner.

@@ -32,6 +32,7 @@ std::span<LeadershipListener* const> StoreData::Leaderships::Of(RegionId region)
 
 StoreData::StoreData(Parts parts)
     : parts_(std::move(parts)),
+      settings_(runtime(), parts_.config),
       policy_(runtime(), config().cluster, config().auth.required),
       admission_(runtime(), directory().engine(), config().options),
       raw_reads_(runtime().domain, "comparisons", config().options.slow_reads_max),
@@ -62,9 +63,7 @@ std::optional<PdLeader> StoreData::MakePdLeader() {
                       .eager_start = config().options.eager_start,
                       .config = {.silent_after = std::chrono::floor<seconds>(placement.silent_after),
                                  .down_after = std::chrono::floor<seconds>(placement.down_after)},
-                      .split_bytes = placement.split_bytes,
-                      .load_window = config().options.load_window,
-                      .moves_members = placement.plans && placement.pd_members > 0},
+                      .load_window = config().options.load_window},
       [this]() -> const PdState& { return store_.Find(kPdRegion)->machine_as<PdMachine>().state(); },
       [this](const std::set<StoreId>& voters, bool waits_for_all) {
         return listener().ReadClocks(voters, waits_for_all);
@@ -111,6 +110,14 @@ Status StoreData::Load() {
     access_.emplace(runtime(), config().auth, policy_);
   }
   if (!config().placement.members.empty()) ORRERY_RETURN_IF_ERROR(StaticPlacement::CheckNotStatic(store_));
+  if (driver_hint()) {
+    if (Has(config().version_max, Feature::kClusterSettings)) {
+      settings_.Load(directory().ident().format, !store_.peers().empty());
+    }
+    settings_.Subscribe([this, &placement = config().placement] {
+      pd_leader_->Reconfigure(placement.split_bytes, placement.plans && placement.pd_members > 0);
+    });
+  }
   is_loaded_ = true;
   return Status::Ok();
 }

@@ -15,6 +15,7 @@
 #include "server/store/admission.h"
 #include "server/store/driver_placement.h"
 #include "server/store/links/link_network.h"
+#include "server/store/settings/settings_keeper.h"
 #include "server/store/traffic/traffic.h"
 #include "server/store_config.h"
 #include "txn/leaders.h"
@@ -31,7 +32,7 @@ class StoreData {
   /// The dependencies. The references must outlive this object.
   struct Parts {
     Runtime& runtime;
-    const StoreConfig& config;
+    StoreConfig& config;        ///< The settings of the cluster's scope change in it.
     StoreDirectory& directory;  ///< Must be open.
     GuardedDisk& disk;          ///< The runtime's.
     KnownTime& time;
@@ -60,7 +61,7 @@ class StoreData {
   StoreData(const StoreData&) = delete;
   StoreData& operator=(const StoreData&) = delete;
 
-  /// Reads the replicas, the key limits and the access policy. Errors of Store::Load and
+  /// Reads the replicas, the key limits, the cluster's settings and the access policy. Errors of Store::Load and
   /// StaticPlacement::CheckNotStatic. Called once. Suspends.
   Status Load();
   /// Starts Raft. `listener` must live for as long as the node's fibers run. Requires: Load has succeeded.
@@ -84,6 +85,7 @@ class StoreData {
   Store& store() { return store_; }
   Traffic& traffic() { return traffic_; }
   PolicyKeeper& policy() { return policy_; }
+  SettingsKeeper& settings() { return settings_; }
   /// Null in a cluster without a placement driver.
   PdLeader* pd_leader() { return pd_leader_ ? &*pd_leader_ : nullptr; }
   EtcdLeader& etcd_leader() { return etcd_leader_; }
@@ -119,6 +121,7 @@ class StoreData {
   bool is_loaded_ = false;
   bool started_in_maintenance_ = false;
   Listener* listener_ = nullptr;  ///< Null before Start.
+  SettingsKeeper settings_;
   PolicyKeeper policy_;
   std::optional<AccessControl> access_;
   Admission admission_;

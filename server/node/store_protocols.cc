@@ -1,6 +1,7 @@
 #include "server/node/store_protocols.h"
 
 #include "api/known_methods.h"
+#include "api/protocol/http/health_pages.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/runtime.h"
 #include "server/node/store_services.h"
@@ -64,6 +65,9 @@ Status StoreProtocols::Open() {
 }
 
 HttpResponse StoreProtocols::Answer(const HttpRequest& request) {
+  if (const SettingsKeeper& settings = data_.settings(); settings.standing() == SettingsKeeper::Standing::kWeakened) {
+    return HealthResponse(request.path == "/health" ? "" : settings.admission().message());
+  }
   if (config_.auth.public_metrics && request.path == "/metrics") return pages_.Answer(request);
   return GuardPage(data_.access(), request, [&] { return pages_.Answer(request); });
 }
@@ -105,7 +109,6 @@ Status StoreProtocols::ServeRedisClients() {
       .storage = NewClusterRedisStorage(runtime_, client, pd, hint->members, &*redis_leaders_),
       .address = address->second,
       .password = config_.redis_password,
-      .redeliver_prefixes = config_.redis_redeliver_prefixes,
       .is_limited =
           [this](const Bytes& place) {
             const KeyLimits& limits = data_.traffic().limits();
@@ -118,8 +121,6 @@ Status StoreProtocols::ServeRedisClients() {
       .has_feed = [this] { return services_.serves_feeds(); },
       .has_reply_parts = [this] { return Has(services_.gate().prepared_version(), Feature::kRedisReplyParts); },
       .knows_version = [this] { return services_.gate().knows_version(); },
-      .refuses_cluster = config_.redis_standalone,
-      .spreads_slots = config_.redis_spread_slots,
       .reply_bytes_max = config_.options.reply_bytes_max,
       .input_bytes_max = config_.options.buffer_bytes_max,
       .requests = &redis_requests_,
@@ -129,6 +130,11 @@ Status StoreProtocols::ServeRedisClients() {
       .stalls = &services_.stalls(),
       .sweeps = services_.cleanup().redis_counts(),
       .events = services_.cleanup().redis_events()});
+  data_.settings().Subscribe([this] {
+    redis_->shared().refuses_cluster = config_.redis_standalone;
+    redis_->shared().spreads_slots = config_.redis_spread_slots;
+    redis_->SetRedeliverPrefixes(config_.redis_redeliver_prefixes);
+  });
   services_.metrics().Add([this](MetricsText& text) { redis_->WriteMetrics(text); });
   const auto has_quorum = [&pd](Deadline deadline) {
     return pd.Ask(PdMethod::kTimestamps, EncodePd(TakeRequest()), deadline).ok();

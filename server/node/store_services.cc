@@ -59,6 +59,7 @@ StoreServices::StoreServices(StoreData& data, RpcTransport& transport, StallWatc
                 .disk = disk_,
                 .space = space_,
                 .slow_log = slow_log_,
+                .settings = data.settings(),
                 .describe_damage =
                     [this](clusterpb::Activity& activity) {
                       repair_.Describe(activity);
@@ -184,6 +185,7 @@ Status StoreServices::AdmitRequest(const RpcContext& context, ByteView request) 
     ORRERY_PROBE(runtime_.probes, "server.stall.request_refused");
     return {StatusCode::kBusy, "the request may have waited while the store was paused or cut off"};
   }
+  if (is_of_client) ORRERY_RETURN_IF_ERROR(data_.settings().CheckServe(context.method));
   return data_.access() == nullptr ? Status::Ok() : data_.access()->CheckRpc(context, request);
 }
 
@@ -199,6 +201,7 @@ std::optional<DriverPlacement> StoreServices::MakeDriver() {
                                                                               .etcd = data_.etcd_leader(),
                                                                               .time = data_.time(),
                                                                               .gate = gate_,
+                                                                              .settings = data_.settings(),
                                                                               .disk = disk_,
                                                                               .space = space_,
                                                                               .fitness = fitness_,

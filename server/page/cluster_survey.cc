@@ -50,6 +50,12 @@ bool ClusterFindings::IsUnknownToPd(StoreId store) const {
   return has_pd && pd_reached.ok() && (found == nullptr || found->overview.state.empty());
 }
 
+StoreId ClusterFindings::StoreWithoutActivity() const {
+  const auto is_old = [](const StoreFindings& store) { return store.reached.ok() && store.activity() == nullptr; };
+  const auto found = std::ranges::find_if(stores, is_old);
+  return found == stores.end() ? StoreId() : IdOf(*found);
+}
+
 ClusterSurvey::ClusterSurvey(const Parts& parts) : parts_(parts) {
   findings_.has_pd = parts.pd != nullptr;
   if (parts.store == nullptr) return;

@@ -59,6 +59,8 @@ struct ClusterFindings {
   const StoreFindings* Find(StoreId store) const;
   /// Whether the placement driver has answered, and the store is none of its own: it never registered, or was removed.
   bool IsUnknownToPd(StoreId store) const;
+  /// Returns a store that answers, but runs a release that does not describe its replicas; invalid if there is none.
+  StoreId StoreWithoutActivity() const;
   /// Invalid if no known region has the key.
   RegionId RegionOf(ByteView row_key) const;
 };

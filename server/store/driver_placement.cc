@@ -52,12 +52,16 @@ void DriverPlacement::RegisterAt(RpcServer& server) {
 }
 
 void DriverPlacement::Start() {
-  if (const PlacementConfig& placement = parts_.config.placement; placement.plans && placement.pd_members > 0) {
+  if (const PlacementConfig& placement = parts_.config.placement; placement.plans) {
     members_.emplace(PdMemberKeeper::Parts{.runtime = parts_.runtime,
                                            .store = parts_.store,
                                            .leader = parts_.leader,
                                            .gate = parts_.gate,
-                                           .wanted = placement.pd_members});
+                                           .placement = placement});
+  }
+  if (Has(parts_.config.version_max, Feature::kClusterSettings)) {
+    parts_.rpc.set_send_check(std::bind_front(&SettingsKeeper::CheckSend, &parts_.settings));
+    settings_follower_ = parts_.settings.Follow(pd_, parts_.gate);
   }
   if (!parts_.config.stores_data) {
     clock_ = parts_.runtime.domain.Spawn("driver's clock", [this] { FollowTime(); });
@@ -70,6 +74,7 @@ void DriverPlacement::Start() {
                                    .time = parts_.time,
                                    .config = parts_.config,
                                    .gate = parts_.gate,
+                                   .settings = parts_.settings,
                                    .disk = parts_.disk,
                                    .space = parts_.space,
                                    .fitness = parts_.fitness,

@@ -39,6 +39,7 @@ class DriverPlacement {
     EtcdLeader& etcd;
     KnownTime& time;
     VersionGate& gate;
+    SettingsKeeper& settings;
     const DiskWatch& disk;
     const SpaceWatch& space;
     const StoreFitness& fitness;
@@ -68,8 +69,8 @@ class DriverPlacement {
   PdService service_;
   std::optional<MergeDriver> merges_;
   std::optional<StoreAgent> agent_;
-  /// Present only if this process plans placement and placement.pd_members is not 0.
-  std::optional<PdMemberKeeper> members_;
+  std::optional<PdMemberKeeper> members_;  ///< Present only if this process plans placement.
+  Task settings_follower_;
   Task clock_;
 };
 

@@ -1,5 +1,6 @@
 #include "server/store/known_cluster.h"
 
+#include <algorithm>
 #include "runtime/disk.h"
 
 namespace orrery {
@@ -10,6 +11,10 @@ constexpr size_t kFileBytesMax = size_t{16} << 20;
 constexpr std::string_view kWhat = "what the store knew of its cluster";
 
 }  // namespace
+
+bool KnownCluster::IsProvisional(StoreId self) const {
+  return std::ranges::count(stores, StoreAddress{.store = self, .address = ""}) > 0;
+}
 
 Bytes EncodeKnownCluster(const KnownCluster& known) {
   Bytes out;

@@ -16,6 +16,10 @@ struct KnownCluster {
   std::vector<StoreId> drivers;      ///< Whose processes hold the placement driver.
   std::vector<StoreAddress> stores;  ///< Where stores are reached.
 
+  /// Whether `self` got its id by joining, and has not heard from the placement driver since. Until then it is listed
+  /// without an address.
+  bool IsProvisional(StoreId self) const;
+
   friend bool operator==(const KnownCluster&, const KnownCluster&) = default;
 };
 

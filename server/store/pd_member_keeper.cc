@@ -5,8 +5,11 @@
 #include <utility>
 #include <vector>
 
+#include "api/pd/shared_settings.h"
 #include "pd/service/pd_leader.h"
+#include "pd/state/pd_machine.h"
 #include "raft/region/store/store.h"
+#include "runtime/base/parse_digits.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
@@ -15,6 +18,7 @@
 #include "runtime/runtime.h"
 #include "server/store/leader_handover.h"
 #include "server/store/version_gate.h"
+#include "server/store_config.h"
 
 namespace orrery {
 namespace {
@@ -37,6 +41,15 @@ std::vector<PdMember> PdMembersOf(const Peer& leader) {
     members.push_back({.life = member.life, .learner = member.learner, .caught_up = leads || follows, .leads = leads});
   }
   return members;
+}
+
+/// PD's own state comes first, because the process's copy of the cluster's value may be seconds old.
+uint32_t WantedMembers(const PdState& state, const PlacementConfig& placement) {
+  const SettingValue* const decided = FindValue(state.settings(), "pd_members");
+  if (decided == nullptr ? placement.derives_pd_members : decided->text == kAutoMembers) {
+    return PdMembersFor(state.cluster().replicas);
+  }
+  return decided == nullptr ? placement.pd_members : ParseDigits<uint32_t>(decided->text).value_or(0);
 }
 
 std::string DescribeMemberChange(const PdMemberChange& change) {
@@ -68,7 +81,9 @@ void PdMemberKeeper::Poll() {
     return;
   }
   if (std::exchange(members_since_, peer->conf_since()) != peer->conf_since()) unchanged_from_ = now;
-  const std::optional<PdMemberChange> change = PlanPdMembers(coordinator->view(), PdMembersOf(*peer), parts_.wanted);
+  const uint32_t wanted = WantedMembers(peer->machine_as<PdMachine>().state(), parts_.placement);
+  if (wanted == 0) return;
+  const std::optional<PdMemberChange> change = PlanPdMembers(coordinator->view(), PdMembersOf(*peer), wanted);
   if (!change || (change->is_cleanup && now < unchanged_from_ + kPdLearnerGrace)) return;
   const bool adds_learner = change->coming && peer->region().MemberOn(change->coming->store) == nullptr;
   if (adds_learner && now < unchanged_from_ + kPdNewcomerDelay) return;

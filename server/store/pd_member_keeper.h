@@ -13,6 +13,7 @@ namespace orrery {
 class PdLeader;
 class Store;
 class VersionGate;
+struct PlacementConfig;
 struct Runtime;
 
 /// Changes PD's own membership as PlanPdMembers decides, one change at a time, while this process leads PD. Owned by
@@ -25,7 +26,7 @@ class PdMemberKeeper {
     Store& store;
     const PdLeader& leader;
     VersionGate& gate;
-    uint32_t wanted;  ///< The number of members that PD should have (PlacementConfig::pd_members); never 0.
+    const PlacementConfig& placement;  ///< Says how many members PD should have, which may change.
   };
 
   /// Starts the background task. Does not suspend.

@@ -10,6 +10,7 @@
 #include "server/store/disk_watch.h"
 #include "server/store/links/link_table.h"
 #include "server/store/replica_sets.h"
+#include "server/store/settings/settings_keeper.h"
 #include "server/store/space_watch.h"
 #include "server/store/store_fitness.h"
 #include "server/version.h"
@@ -22,10 +23,7 @@ void ProcessService::RegisterAt(RpcServer& server) {
   server.Register(ClusterMethod::kInspect, MethodName(ClusterMethod::kInspect),
                   [this](const RpcContext&, ByteView request) { return Inspect(request); });
   server.Register(ClusterMethod::kPrepareVersion, MethodName(ClusterMethod::kPrepareVersion),
-                  [this](const RpcContext&, ByteView request) {
-                    const Status prepared = Prepare(request);
-                    return prepared.ok() ? RpcReply(Bytes()) : RpcReply(prepared);
-                  });
+                  [this](const RpcContext&, ByteView request) { return RpcReply(Prepare(request)); });
 }
 
 clusterpb::ProcessInfo ProcessService::Describe() const {
@@ -54,6 +52,10 @@ RpcReply ProcessService::Inspect(ByteView request) const {
     info.add_located(address);
   }
   if (inspect->activity()) *info.mutable_activity() = DescribeActivity();
+  if (inspect->activity() && Has(parts_.config.version_max, Feature::kClusterSettings)) {
+    ToMessages(parts_.settings.own(), *info.mutable_own_settings());
+    ToMessages(parts_.settings.cluster(), *info.mutable_cluster_settings());
+  }
   return info.SerializeAsString();
 }
 
@@ -85,12 +87,17 @@ clusterpb::Activity ProcessService::DescribeActivity() const {
   return activity;
 }
 
-Status ProcessService::Prepare(ByteView request) {
+Result<Bytes> ProcessService::Prepare(ByteView request) {
   ORRERY_ASSIGN_OR_RETURN(const auto prepare, ParseClusterMessage<clusterpb::PrepareVersionRequest>(request));
   if (prepare.incarnation() != parts_.gate.incarnation().value()) {
     return Status(StatusCode::kUnavailable, "the store now has a different data directory");
   }
-  return parts_.gate.Prepare(prepare.version());
+  // Whoever adds a member prepares it first, so a process that PD has not admitted gets no replica.
+  if (Has(prepare.version(), Feature::kClusterSettings)) ORRERY_RETURN_IF_ERROR(parts_.settings.admission());
+  ORRERY_RETURN_IF_ERROR(parts_.gate.Prepare(prepare.version()));
+  clusterpb::Process answer;
+  ToMessages(parts_.settings.own(), *answer.mutable_settings());
+  return answer.SerializeAsString();
 }
 
 }  // namespace orrery

@@ -11,6 +11,7 @@ namespace orrery {
 
 class DiskWatch;
 class LinkTable;
+class SettingsKeeper;
 class SlowLog;
 class SpaceWatch;
 class StoreFitness;
@@ -30,6 +31,7 @@ class ProcessService {
     const DiskWatch& disk;
     const SpaceWatch& space;
     const SlowLog& slow_log;
+    const SettingsKeeper& settings;
     /// Adds the store's known damage to an Activity. Must not suspend.
     std::function<void(clusterpb::Activity&)> describe_damage;
   };
@@ -43,7 +45,7 @@ class ProcessService {
  private:
   RpcReply Inspect(ByteView request) const;
   clusterpb::Activity DescribeActivity() const;
-  Status Prepare(ByteView request);
+  Result<Bytes> Prepare(ByteView request);
 
   const Parts parts_;
   const Instant started_;

@@ -80,6 +80,17 @@ bool HasReclaimed(const Peer* peer, const StoreLife& store) {
   return std::none_of(peer->region().members.begin(), peer->region().members.end(), is_earlier);
 }
 
+/// Counts the replicas that a placement driver may have placed here, perhaps one that has been lost since. A store that
+/// has never heard from one has its replicas from an operator. If it may only have lost its file CLUSTER, its voters
+/// count all the same.
+uint32_t ReplicasOfAnyDriver(const Store& store, const KnownCluster& known) {
+  if (known.IsProvisional(store.parts().self.store)) return 0;
+  if (!known.drivers.empty()) return ShareOf(store).replicas;
+  return static_cast<uint32_t>(std::ranges::count_if(store.peers(), [](const auto& each) {
+    return each.first != kPdRegion && each.second->initialised() && each.second->conf().IsVoter(each.second->id());
+  }));
+}
+
 }  // namespace
 
 StoreAgent::StoreAgent(const Parts& parts)
@@ -96,6 +107,7 @@ void StoreAgent::Start() {
 void StoreAgent::Run() {
   const bool eager = parts_.config.options.eager_start;
   parts_.pd.set_eager(eager && parts_.known.drivers.empty());
+  parts_.settings.AwaitAdmission();
   while (!Register()) {
     const bool has_waited =
         registration_.code() == StatusCode::kTimeout || registration_.code() == StatusCode::kUnknownOutcome;
@@ -138,10 +150,7 @@ bool StoreAgent::Register() {
                           .address = parts_.config.address,
                           .doors = parts_.config.doors,
                           .labels = parts_.config.placement.labels};
-  // A store that has joined, but was never listed, has its replicas from an operator and not from a lost PD.
-  const bool was_never_listed =
-      std::ranges::count(parts_.known.stores, StoreAddress{.store = self.life.store, .address = ""}) > 0;
-  const uint32_t replicas = was_never_listed ? 0 : ShareOf(parts_.store).replicas;
+  const uint32_t replicas = ReplicasOfAnyDriver(parts_.store, parts_.known);
   // Only adoption writes a file CLUSTER that names no members of the placement driver.
   const bool is_founder = parts_.known.drivers.empty() && !parts_.known.stores.empty();
   const Status registered = reporter_.Register(self, {.replicas = replicas, .is_founder = is_founder},

@@ -17,6 +17,7 @@
 #include "server/store/merge_driver.h"
 #include "server/store/orphan_remover.h"
 #include "server/store/request_controls.h"
+#include "server/store/settings/settings_keeper.h"
 #include "server/store/space_watch.h"
 #include "server/store/store_fitness.h"
 #include "server/store/store_reporter.h"
@@ -38,6 +39,7 @@ class StoreAgent {
     KnownTime& time;
     const StoreConfig& config;
     VersionGate& gate;
+    SettingsKeeper& settings;
     const DiskWatch& disk;
     const SpaceWatch& space;
     const StoreFitness& fitness;

@@ -44,10 +44,7 @@ Result<bool> IsInMaintenance(Runtime& runtime) {
 }
 
 StoreFitness::StoreFitness(const Parts& parts)
-    : parts_(parts),
-      zone_rank_(ZoneRank(parts.config.placement)),
-      in_maintenance_(parts.in_maintenance),
-      slow_(parts.config.options.slow_store) {
+    : parts_(parts), in_maintenance_(parts.in_maintenance), slow_(parts.config.options.slow_store) {
   loop_ = parts_.runtime.domain.Spawn("fitness", [this] {
     while (true) {
       parts_.runtime.scheduler.SleepFor(kFitnessInterval);
@@ -67,7 +64,7 @@ void StoreFitness::RegisterAt(RpcServer& server) {
 uint32_t StoreFitness::lasting_rank() const {
   if (parts_.directory.damage()) return kDamagedRank;
   if (in_maintenance_) return kMaintenanceRank;
-  return slow_.slowness() != clusterpb::Fitness::NOT_SLOW ? kSlowRank : zone_rank_;
+  return slow_.slowness() != clusterpb::Fitness::NOT_SLOW ? kSlowRank : ZoneRank(parts_.config.placement);
 }
 
 uint32_t StoreFitness::rank() const {

@@ -52,7 +52,6 @@ class StoreFitness {
   Status SetMaintenance(ByteView request);
 
   const Parts parts_;
-  const uint32_t zone_rank_;
   bool in_maintenance_;
   SlowVerdict slow_;
   Mutex switching_;

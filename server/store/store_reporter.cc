@@ -12,6 +12,11 @@ Status StoreReporter::RegisterWithVersion(const Registration& store, const Direc
   request.set_version_max(config_.version_max);
   request.set_replicas(directory.replicas);
   request.set_founder(directory.is_founder);
+  if (const StoreDeclaration& declared = config_.declared; Has(config_.version_max, Feature::kStoreOrigins)) {
+    request.set_origin(static_cast<uint32_t>(declared.origin.kind));
+    request.set_shard_of(declared.origin.shard_of.value());
+    request.set_insists(declared.insists);
+  }
   while (true) {
     request.set_prepared_version(gate_.prepared_version());
     ORRERY_ASSIGN_OR_RETURN(const Bytes answer,
@@ -28,10 +33,9 @@ Status StoreReporter::Register(const Registration& store, const Directory& direc
   if (status.code() != StatusCode::kVersionMismatch) return status;
   status = pd_.Register(store, deadline);
   if (status.code() != StatusCode::kConflict) return status;
-  // The old process that answered first may not have been the leader, and a finalized cluster refuses the old form.
-  const StoreId refuser = pd_.believed_leader();
+  // The cluster may have been finalized since the first answer, and then refuses the old form.
   const Status again = RegisterWithVersion(store, directory, deadline);
-  return again.code() == StatusCode::kVersionMismatch && pd_.believed_leader() == refuser ? status : again;
+  return again.code() == StatusCode::kVersionMismatch ? status : again;
 }
 
 Result<StoreOrders> StoreReporter::Report(const StoreReport& report, Deadline deadline) {

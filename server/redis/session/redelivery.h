@@ -2,6 +2,7 @@
 
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "runtime/fiber/task.h"
@@ -20,6 +21,8 @@ class RedisRedelivery {
   /// `prefixes`: of the keys of the chosen lists, in any database. Spawns its fiber.
   RedisRedelivery(RedisService& service, std::vector<std::string> prefixes);
 
+  void set_prefixes(std::vector<std::string> prefixes) { prefixes_ = std::move(prefixes); }
+
  private:
   friend class RedisPopConsumer;
 
@@ -30,7 +33,7 @@ class RedisRedelivery {
   Result<std::optional<Bytes>> PushBack(RedisTransaction& transaction, const Bytes& slot) const;
 
   RedisService& service_;
-  const std::vector<std::string> prefixes_;
+  std::vector<std::string> prefixes_;
   std::set<Bytes> held_;  ///< The slots of open connections with an unconfirmed pop.
   Task reviewing_;
 };

@@ -68,8 +68,6 @@ RedisService::RedisService(Parts parts)
   shared_.probes = &parts_.runtime.probes;
   shared_.has_version_3 = parts_.has_version_3;
   shared_.knows_version = parts_.knows_version;
-  shared_.refuses_cluster = parts_.refuses_cluster;
-  shared_.spreads_slots = parts_.spreads_slots;
   shared_.monitor = monitor_.get();
   if (parts_.events == nullptr) events_ = std::make_unique<RedisEventSetting>(parts_.runtime, *parts_.storage);
   shared_.events = events_ == nullptr ? parts_.events : events_.get();
@@ -88,10 +86,14 @@ RedisService::RedisService(Parts parts)
 
 RedisService::~RedisService() = default;
 
+void RedisService::SetRedeliverPrefixes(std::vector<std::string> prefixes) {
+  if (redelivery_ != nullptr) return redelivery_->set_prefixes(std::move(prefixes));
+  if (!prefixes.empty()) redelivery_ = std::make_unique<RedisRedelivery>(*this, std::move(prefixes));
+}
+
 Status RedisService::Open() {
   const auto make_session = [this] { return std::make_unique<RedisCommandSession>(*this); };
-  if (!parts_.redeliver_prefixes.empty())
-    redelivery_ = std::make_unique<RedisRedelivery>(*this, parts_.redeliver_prefixes);
+  if (!parts_.redeliver_prefixes.empty()) SetRedeliverPrefixes(parts_.redeliver_prefixes);
   RedisDoorOptions options;
   options.connection.reply_total_bytes_max = parts_.reply_bytes_max;
   options.connection.ahead_total_bytes_max = parts_.input_bytes_max;

@@ -51,8 +51,6 @@ class RedisService {
     std::function<bool()> has_reply_parts = {};
     /// As RedisShared's.
     std::function<bool()> knows_version = {};
-    bool refuses_cluster = false;  ///< As RedisShared's.
-    bool spreads_slots = false;    ///< Likewise.
     /// For all clients together: replies that they have not taken, and input that was not executed.
     size_t reply_bytes_max = size_t{128} << 20;
     size_t input_bytes_max = size_t{1} << 30;
@@ -71,6 +69,9 @@ class RedisService {
 
   /// Listens from now on. Errors name the address.
   Status Open();
+  /// Replaces Parts::redeliver_prefixes, also for open connections. Unconfirmed pops are still redelivered. Does not
+  /// suspend.
+  void SetRedeliverPrefixes(std::vector<std::string> prefixes);
   /// Answers what was asked, and ends the connections. Suspends.
   void Drain(Deadline deadline);
   /// Writes the sweeper's counters and the memory of commands. Does not suspend.

@@ -74,7 +74,6 @@ RedisCommandSession::RedisCommandSession(RedisService& service)
       connected_(service.runtime().clock.Now()) {
   ++shared_.counts.connected;
   choices_ = FirstChoices();
-  if (service.redelivery() != nullptr) consumer_.emplace(*service.redelivery());
 }
 
 void RedisCommandSession::Close() {
@@ -209,7 +208,8 @@ void RedisCommandSession::ConfirmPopBefore(const RespCommand& words) {
 }
 
 RedisPopConsumer* RedisCommandSession::ConsumerFor(const RedisCommand& command) {
-  return consumer_ && !queued_ && (command.flags & kRedisRedelivers) != 0 ? &*consumer_ : nullptr;
+  if (queued_ || (command.flags & kRedisRedelivers) == 0 || service_.redelivery() == nullptr) return nullptr;
+  return consumer_ ? &*consumer_ : &consumer_.emplace(*service_.redelivery());
 }
 
 const RedisCommand* RedisCommandSession::FindSharing(const RespCommand& words, const RespWriter& reply) const {

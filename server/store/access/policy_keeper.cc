@@ -17,12 +17,11 @@
 #include "runtime/process.h"
 #include "runtime/rpc/rpc_server.h"
 #include "runtime/runtime.h"
+#include "server/store/message_file.h"
 
 namespace orrery {
 namespace {
 
-constexpr uint8_t kAccessFileFormat = 1;
-constexpr size_t kAccessFileBytesMax = size_t{64} << 20;
 constexpr TunableDuration kPolicyPollInterval("timeout.server.policy_interval", seconds(1), milliseconds(20));
 /// While there is no copy, and users have to wait for one.
 constexpr Duration kFirstPolicyPollInterval = milliseconds(100);
@@ -30,13 +29,8 @@ constexpr TunableDuration kPolicyFetchTimeout("timeout.server.policy_fetch", sec
 
 /// Blocking. kNotFound, kCorruption, kVersionMismatch, kWrongTarget and the errors of Disk.
 Result<accesspb::Snapshot> ReadAccessFile(Disk& disk, ClusterId cluster) {
-  ORRERY_ASSIGN_OR_RETURN(const Bytes bytes, disk.ReadFile(kAccessFile, kAccessFileBytesMax));
-  const ByteView body = ByteView(bytes).substr(0, bytes.size() - std::min(bytes.size(), sizeof(uint32_t)));
-  if (body.empty() || Decoder(ByteView(bytes).substr(body.size())).Fixed32() != Crc32c(body)) {
-    return Status(StatusCode::kCorruption, "checksum mismatch");
-  }
-  if (body.front() != kAccessFileFormat) return Status(StatusCode::kVersionMismatch, "unknown format");
-  ORRERY_ASSIGN_OR_RETURN(accesspb::Snapshot snapshot, ParseClusterMessage<accesspb::Snapshot>(body.substr(1)));
+  ORRERY_ASSIGN_OR_RETURN(const Bytes bytes, ReadMessageFile(disk, kAccessFile));
+  ORRERY_ASSIGN_OR_RETURN(accesspb::Snapshot snapshot, ParseClusterMessage<accesspb::Snapshot>(bytes));
   if (snapshot.cluster() != cluster.value()) return Status(StatusCode::kWrongTarget, "it belongs to another cluster");
   return snapshot;
 }
@@ -109,12 +103,9 @@ Status PolicyKeeper::Refresh(PdClient& pd, Deadline deadline) {
 }
 
 Status PolicyKeeper::Persist() {
-  Bytes bytes;
-  Encoder encoder(bytes);
-  encoder.Fixed8(kAccessFileFormat).Raw(users_->snapshot().SerializeAsString());
-  encoder.Fixed32(Crc32c(bytes));
+  const Bytes bytes = users_->snapshot().SerializeAsString();
   Status written;
-  runtime_.offload.Run(Lane::kBackground, [&] { written = runtime_.disk.WriteFileDurably(kAccessFile, bytes); });
+  runtime_.offload.Run(Lane::kBackground, [&] { written = WriteMessageFile(runtime_.disk, kAccessFile, bytes); });
   durable_ = written.ok();
   if (!written.ok()) runtime_.process.Exit(written.Wrap("users and roles"));
   return written;

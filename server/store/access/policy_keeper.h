@@ -14,8 +14,7 @@ class PdClient;
 class RpcServer;
 struct Runtime;
 
-/// The name of the file that holds a store's users and roles: a format byte, an accesspb.Snapshot, and the CRC-32C of
-/// both.
+/// The name of the file that holds a store's users and roles, an accesspb.Snapshot (server/store/message_file.h).
 inline constexpr char kAccessFile[] = "ACCESS";
 
 /// A store's copy of the users and roles. It follows PD and keeps the copy on disk, so that a store that restarts while

@@ -27,7 +27,7 @@ class GarbageCollector {
     PdClient& pd;
     RpcClient& rpc;
     std::vector<StoreId> stores;  ///< Who knows where keys are.
-    Duration retention;           ///< A short one makes the collector run more often.
+    const Duration& retention;    ///< A short one makes the collector run more often.
     Store& store;
     VersionCounts& counts;
     std::function<bool()> logs_safe_points;  ///< Whether the cluster version requires it.

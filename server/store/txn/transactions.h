@@ -28,9 +28,9 @@ class Transactions {
     RpcServer& server;
     RpcClient* rpc;  ///< Null, like the next two, if there is no placement driver.
     PdClient* pd;
-    PdLeader* pd_leader;           ///< Null, too, if its replicas are elsewhere.
-    std::vector<StoreId> drivers;  ///< Whose processes hold the placement driver.
-    Duration versions_kept;
+    PdLeader* pd_leader;            ///< Null, too, if its replicas are elsewhere.
+    std::vector<StoreId> drivers;   ///< Whose processes hold the placement driver.
+    const Duration& versions_kept;  ///< It may change.
     VersionCounts& versions;
     std::function<bool()> logs_safe_points;  ///< As in GarbageCollector::Parts, like the next.
     std::function<bool()> lacks_space;

@@ -81,6 +81,7 @@ class VersionCounts {
   /// Returns the transactional part of [begin, end), or nullopt if there is none. An empty `end` means no upper bound.
   static std::optional<KeySpan> KeysIn(const Bytes& begin, const Bytes& end);
   Duration retention() const { return retention_; }
+  void set_retention(Duration retention) { retention_ = retention; }
 
   /// Calls RangeVersions::Count on the range that holds `key`. Keys that are not transactional are ignored.
   void Count(ByteView key, Timestamp at, uint64_t count);
