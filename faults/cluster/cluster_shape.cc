@@ -66,6 +66,8 @@ StoreConfig ConfigOf(const ClusterShape& shape, const ClusterSite& site, StoreId
   config.cluster = site.id;
   config.store = machine;
   config.address = AddressOf(machine);
+  config.declared.is_encrypted = shape.encrypted;
+  config.declared.origin.kind = StoreOrigin::Kind::kListed;
   config.options = shape.options;
   if (shape.options_seed != 0) {
     const Random own = Random(shape.options_seed).Split(machine.value()).Split(boot);

@@ -10,6 +10,7 @@
 #include "runtime/runtime.h"
 #include "server/join/find_place.h"
 #include "server/node.h"
+#include "server/store/settings/own_settings.h"
 #include "sim/machine_keys.h"
 
 namespace orrery::faults {
@@ -62,6 +63,7 @@ void Machines::Retire() {
   listeners_ = {};
   joins_ = false;
   allows_old_releases_ = false;
+  stray_settings_.Allow(false);
   for (auto& [machine, own] : machines_) {
     own.is_held_down = true;
     own.is_claimed = own.is_gone = own.starts_as_new = false;
@@ -142,11 +144,14 @@ std::unique_ptr<Node> Machines::StartProcess(StoreId machine, Runtime& runtime) 
     const bool joins = joins_ && KnowsMethod(own.version_max, ClusterMethod::kAdopt);
     if (!joins) own.place.reset();
     own.step = own.sequence.emplace(joins).TakeStep();
+    const std::optional<StoreIdent> ident = IdentOn(machine);
+    stray_settings_.OnRun(machine, runtime, ident ? Has(ident->format, Feature::kClusterSettings) : joins, !ident);
   }
   StoreConfig config = ConfigOf(shape_, site_, machine, own.step_boot, runtime.probes);
   config.cluster = cluster_;
   config.start = own.starts_as_new ? StartMode::kNew : StartMode::kExisting;
   config.version_max = own.version_max;
+  stray_settings_.Apply(machine, config);
   if (shape_.configure) shape_.configure(config);
   if (own.step == StartSequence::Step::kFindPlace) return StartSearch(machine, config, runtime);
   return StartStore(machine, std::move(config), runtime);
@@ -176,6 +181,7 @@ std::unique_ptr<Node> Machines::StartSearch(StoreId machine, const StoreConfig& 
                                .needs_root = config.auth.required,
                                .refusal = own.sequence->refusal(),
                                .store = config.options,
+                               .settings = OwnSettingsOf(config),
                                .planned_id = site_.has_issued_ids ? StoreId() : machine};
   // Releases before 0.3.0 do not describe their replicas, so only an operator can say that a lost disk is dispensable.
   constexpr uint32_t kFirstDescribingVersion = 3;
@@ -210,6 +216,7 @@ std::unique_ptr<Node> Machines::StartStore(StoreId machine, StoreConfig config, 
     config.cluster = own.place->cluster;
     config.store = own.place->store;
     config.start = StartMode::kExisting;
+    config.declared.origin.kind = StoreOrigin::Kind::kJoined;
     config.placement.members = own.place->known.drivers;
     ORRERY_PROBE(runtime.probes, "faults.store.started_by_joining");
   }

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "faults/cluster/cluster_shape.h"
+#include "faults/cluster/stray_settings.h"
 #include "runtime/encryption/master_keys.h"
 #include "server/join/dialer.h"
 #include "server/join/directory.h"
@@ -73,6 +74,8 @@ class Machines {
   void AllowOldReleases(bool allowed) { allows_old_releases_ = allowed; }
   bool RanOldRelease(StoreId machine) const { return machines_.at(machine).version_max < kClusterVersion; }
 
+  StraySettings& stray_settings() { return stray_settings_; }
+
   /// Invalid until the first machine of a cluster that is founded by joining has its place.
   ClusterId cluster() const { return cluster_; }
   /// The store that the machine has last found on its present disk by joining; invalid if there is none.
@@ -115,6 +118,7 @@ class Machines {
   ClusterId cluster_;
   bool joins_;
   bool allows_old_releases_ = false;
+  StraySettings stray_settings_{shape_};
   std::map<StoreId, Machine> machines_;
 };
 

@@ -121,6 +121,7 @@ std::optional<Duration> SimCluster::LatenessOf(StoreId store) const {
 
 void SimCluster::OnInitialised() {
   machines_.AllowOldReleases(shape_.mixed_releases && !healed_);
+  machines_.stray_settings().Allow(!healed_);
   versions_at_founding_ = world_.SightingOf("pd.version.proposed").count;
   for (const StoreId store : stores_) {
     if (const std::optional<Duration> lateness = LatenessOf(store)) machines_.BootLater(store, *lateness);
@@ -187,6 +188,7 @@ bool SimCluster::Explains(StoreId store, const Status& reason) {
     case StatusCode::kCorruption: return damage_.IsRotten(store);
     case StatusCode::kNotMember: return !Holders().contains(store);
     case StatusCode::kConflict: return leaving_.contains(store);
+    case StatusCode::kWrongTarget: return machines_.stray_settings().LacksProtection(store);
     default: return false;
   }
 }

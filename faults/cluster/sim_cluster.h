@@ -51,6 +51,7 @@ class SimCluster {
   void OnHealed() {
     healed_ = true;
     machines_.AllowOldReleases(false);
+    machines_.stray_settings().Allow(false);
     invariants_.OnHealed();
   }
   bool healed() const { return healed_; }

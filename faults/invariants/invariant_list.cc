@@ -5,6 +5,7 @@
 #include "faults/invariants/memory_invariant.h"
 #include "faults/invariants/operation_bound.h"
 #include "faults/invariants/outcome_watch.h"
+#include "faults/invariants/settings_invariant.h"
 #include "faults/invariants/slow_store_invariant.h"
 #include "faults/invariants/snapshot_cost_invariant.h"
 #include "faults/invariants/store_inspection.h"
@@ -75,6 +76,10 @@ std::vector<InvariantRow> InvariantRows() {
       {MakeInvariant<ClockWatch>,
        {{"time-moved-by-minority", "The cluster's time gets no further ahead than a majority of the clocks"}}},
       {MakeInvariant<MemoryInvariant>, {{"memory-limit", "A store stays within 120 % of its memory limit"}}},
+      {MakeInvariant<SettingsInvariant>,
+       {{"requirement-met",
+         "No store serves clients or holds data against a requirement that the cluster has recorded"},
+        {"settings-followed", "In a healed cluster, every store uses the cluster's settings"}}},
       {MakeInvariant<SlowStoreInvariant>, {{"slow-leader", "A slow store hands its leaderships over"}}},
       {MakeInvariant<SnapshotCostInvariant>,
        {{"snapshot-sent-once", "Without losses, a snapshot takes at most 1.1 times its size in traffic"}}},

@@ -45,6 +45,7 @@ std::map<RpcMethod, std::string> UngeneratedMethods() {
       {TrafficMethod::kLimit, changes_cluster + "the workload key-limits sends it"},
       {ClusterMethod::kPrepareVersion, changes_cluster + "the workload upgrade sends it"},
       {ClusterMethod::kFinalizeVersion, changes_cluster + "the workload upgrade sends it"},
+      {ClusterMethod::kAdmit, changes_cluster + "every store sends it"},
       {ClusterMethod::kSettings, changes_cluster + "the workload settings sends it"},
       {AccessMethod::kChange, changes_cluster + "the workload access sends it"},
       {ClusterMethod::kEtcd, "it carries a second protocol, which the workload etcd generates and models"},

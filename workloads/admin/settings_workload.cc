@@ -17,6 +17,7 @@ constexpr OperationKind kSettingsReaderMix[] = {OperationKind::kInspect};
 constexpr uint64_t kFirstSettingValue = 17;
 constexpr uint64_t kSettingValues = 980;
 constexpr int64_t kSettingMax = 1000;
+constexpr uint64_t kSmallestSplitBytes = uint64_t{64} << 10;
 
 }  // namespace
 
@@ -52,8 +53,12 @@ Status SettingsWorkload::Change(Step& step) {
   const std::string value = std::to_string(kFirstSettingValue + step.operation.ordinal % kSettingValues);
   sent_.push_back(value);
   const LateCopies copies(step.client);
-  Status changed =
-      ChangeSettings(*step.client.pd, {{"leader_moves", value}, {"moves_per_store", value}}, step.deadline).status();
+  ClusterSettings changes = {{"leader_moves", value}, {"moves_per_store", value}};
+  // Every store must follow this one, which stays near the size that simulated stores have anyway.
+  if (step.client.observer->configuration().finalized) {
+    changes["split_bytes"] = std::to_string(kSmallestSplitBytes + step.operation.ordinal % kSettingValues);
+  }
+  Status changed = ChangeSettings(*step.client.pd, changes, step.deadline).status();
   if (!changed.ok() && changed.code() != StatusCode::kUnknownOutcome) failed_.emplace(sent_.size(), copies);
   // A member of an older release refuses every further attempt.
   step.client.cannot_retry = !step.client.observer->configuration().finalized;

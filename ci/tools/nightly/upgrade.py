@@ -6,15 +6,19 @@ acknowledged data is read back, and Redis messages must pass between all stores.
 Then the stores are upgraded again and the version is finalized, after which a release with a lower cluster version must be
 refused. A release with this build's cluster version must take part in the finalization and still run after it.
 From 0.2.0 on, a cluster that the release has finalized itself is rolled up and back too.
+From 0.4.0 on, the stores' flags differ: that must keep working, be reported, and end with `ctl config set`.
 Stores are stopped by SIGTERM and SIGKILL in turn. Logs and data stay in build/upgrade.
 """
 
 import argparse
 import concurrent.futures
 import itertools
+import json
 import pathlib
+import subprocess
 import threading
 import time
+from typing import Any
 
 from clusters import PATIENCE_SECONDS, StoreProcesses
 from common import BUILD, Failure, Worktree, build, capture, free_ports, fresh_folder, run_main, say, section, wait_for
@@ -22,7 +26,7 @@ from resp import Redis
 
 RELEASES = {"0.1.0": "00001bd", "0.2.0": "8c1809c", "0.3.0": "085b90f", "0.4.0": "7d0e68f"}
 LAST_RELEASE = max(RELEASES)
-CLUSTER_VERSION = 4  # The newest that this build supports.
+CLUSTER_VERSION = 5  # The newest that this build supports.
 # Warnings are off because they differ by optimization level, and a release cannot be fixed.
 QUICK_BUILD = ("-DCMAKE_BUILD_TYPE=Quick", "-DCMAKE_CXX_FLAGS_QUICK=-Og -w")
 FOLDER = BUILD / "upgrade"
@@ -43,6 +47,32 @@ def build_release(version: str) -> pathlib.Path:
 
 def build_releases() -> dict[str, pathlib.Path]:
     return {version: build_release(version) for version in RELEASES}
+
+
+class DifferingStores(StoreProcesses):
+    """If `differs`, each store has a retention of its own."""
+
+    differs = False
+
+    def start(self, store: int, *words: object, **options: Any) -> subprocess.Popen[bytes]:  # type: ignore[override]
+        own = ("--set", f"placement.versions_kept_ms={10 + store}m") if self.differs else ()
+        return super().start(store, *own, *words, **options)
+
+
+def settle_differences(cluster: DifferingStores) -> None:
+    """Finalizing has recorded what the stores agree on. Health must name the rest, until the operator decides it."""
+    def severities() -> list[str]:
+        done = capture([cluster.orrery, "ctl", "health", "--config", cluster.config, "-o", "json"], PATIENCE_SECONDS)
+        return [problem["severity"] for problem in json.loads(done.output)["problems"] if problem["kind"] == "setting_differs"]
+
+    settings = cluster.ctl("config", "show")
+    if settings.get("split_bytes") != "262144" or ("versions_kept_ms" in settings) == cluster.differs:
+        raise Failure(f"the finalization has not recorded exactly what the stores agree on: {settings}")
+    if not cluster.differs:
+        return
+    wait_for("a warning about the differing retention", PATIENCE_SECONDS, lambda: severities() == ["warning"])
+    cluster.run("ctl", "config", "set", "versions_kept_ms=20m")
+    wait_for("the stores to follow the cluster's retention", PATIENCE_SECONDS, lambda: severities() == ["notice"])
 
 
 class Ledger:
@@ -194,9 +224,10 @@ def check_finalized(cluster: StoreProcesses, wanted: bool) -> None:
         raise Failure(f"the cluster should {'' if wanted else 'not '}be finalized: {status}")
 
 
-def roll(cluster: StoreProcesses, old: pathlib.Path, is_finalized: bool, seconds: float) -> str:
+def roll(cluster: DifferingStores, old: pathlib.Path, is_finalized: bool, seconds: float) -> str:
     """`old` founds the cluster, and finalizes it if `is_finalized`."""
     new = cluster.orrery
+    cluster.differs = "--set" in capture([old, "store", "--help"], PATIENCE_SECONDS).output
     for store in cluster.stores:
         cluster.start(store, "--new", orrery=old)
     cluster.run("ctl", "init", *(["--no-finalize"] if has_cluster_versions(old) and not is_finalized else []), orrery=old)
@@ -230,6 +261,7 @@ def roll(cluster: StoreProcesses, old: pathlib.Path, is_finalized: bool, seconds
         section("finalize")
         finalize(cluster, old, new)
         check_finalized(cluster, True)
+        settle_differences(cluster)
     ledger.write(old, 1)
     keys = ledger.verify(old, cluster.stores[-1])
     for store in cluster.stores:
@@ -259,7 +291,7 @@ def main() -> None:
         for is_finalized in (False, True) if has_cluster_versions(old) else (False,):
             section(f"from {name}{', finalized' if is_finalized else ''}")
             folder = fresh_folder(FOLDER / name / ("finalized" if is_finalized else "cluster"))
-            with StoreProcesses(folder, new, 3, SETTINGS) as cluster:
+            with DifferingStores(folder, new, 3, SETTINGS) as cluster:
                 verdicts.append(f"{name}: {roll(cluster, old, is_finalized, arguments.seconds)}")
     say("\n".join(verdicts))
 

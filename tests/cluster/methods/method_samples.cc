@@ -431,6 +431,8 @@ Samples MetadataSamples() {
       {TxnDriverMethod::kGcBlockers, Fixed()},
       {ClusterMethod::kFinalizeVersion, FinalizeSample, kFirstVersion},
       {ClusterMethod::kSettings, SettingsSample},
+      {ClusterMethod::kAdmit,
+       Text<clusterpb::AdmitRequest>("process <store: 77 incarnation: 1 settings <name: 'tls' value: 'true'>>")},
       {ClusterMethod::kEtcd, EtcdPutSample},
       {AccessMethod::kRead, Fixed()},
       {AccessMethod::kChange, new_user},
