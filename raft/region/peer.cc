@@ -94,7 +94,7 @@ void Peer::Tick() {
   if (!repeated.empty()) ORRERY_PROBE(context_.runtime.probes, "region.election.request_repeated");
   for (const raft::Message& request : repeated) SendOne(request);
   AskWhetherRemoved();
-  if (!SplitIsStuck()) unsettled_ticks_ = SplitSettled() ? 0 : unsettled_ticks_ + 1;
+  if (!SplitIsStuck()) split_.unsettled_ticks = SplitSettled() ? 0 : split_.unsettled_ticks + 1;
   TickLogGc();
   TickConsistency();
   if (is_leader()) followers_.Tick(id(), raft_->progress(), raft_->commit());

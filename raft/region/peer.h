@@ -94,6 +94,8 @@ class PeerHost {
   /// Whether a leader of the child has committed something that this store's replica heard of, or the replica is gone.
   /// Answered at once.
   virtual bool IsSettled(RegionId child) const = 0;
+  /// Returns this store's replica of the region, or null if it has none. Answered at once.
+  virtual Peer* Find(RegionId region) = 0;
   /// Whether this store's replica of `source` is installing a snapshot: its target waits meanwhile. Answered at once.
   virtual bool IsInstalling(RegionId source) const = 0;
   /// The machine of the frozen source of `attempt`, whose tombstone goes into `batch`. Null if this store has no such
@@ -136,6 +138,8 @@ class Peer final : public Leadership {
   void InitNew(WriteBatch& batch, PeerId id, const Region& claimed);
   /// A founder of a region that a split has just made: its records stand in the log. Does not suspend.
   Status LoadChild(std::unique_ptr<StateMachine> machine);
+  /// Tells the local children of the last split, if it is not settled, that this replica is their parent.
+  void LinkChildren();
 
   // --- In: peer.cc, membership.cc, ready.cc, split_region.cc ------------------------------------------------------
 
@@ -350,6 +354,13 @@ class Peer final : public Leadership {
   void LookAtSplit();
   /// The members that have the last split have had time to elect its children's leaders, and have not.
   bool SplitIsStuck() const;
+  /// Returns the local parent, or null once it has settled the split or changed members, or this log has an entry.
+  Peer* UnsettledParent() const;
+  /// Whether this candidate's request may create an empty replica of `founder`.
+  bool MayIntroduceTo(PeerId founder) const;
+  /// Whether a child of the last split can begin on `store` without keeping that split from being committed again.
+  bool MayChildBeginOn(StoreId store) const;
+  void NoteEmptyVoter(StoreId store);
 
   // merge_region.cc
   Status LoadMerge();
@@ -400,14 +411,14 @@ class Peer final : public Leadership {
   Term applied_term_;
   Term noted_term_;  ///< The last one that ChangedRegions has heard of.
   LogIndex conf_since_;
+  SplitProgress split_;
   MergeState merge_;
   PeerRoutes routes_;
   uint8_t periodic_kinds_ = 0;  ///< One bit for each RegionCommandKind that ProposePeriodic has under way.
   bool announced_ = false;      ///< The listener knows of this leadership.
 
-  raft::ReadyNumber persisted_;   ///< The last one Raft was told of.
-  uint32_t unheard_ticks_ = 0;    ///< Of a learner: since anybody last spoke to it.
-  uint32_t unsettled_ticks_ = 0;  ///< Since the last split was applied or loaded; 0 once it is settled.
+  raft::ReadyNumber persisted_;  ///< The last one Raft was told of.
+  uint32_t unheard_ticks_ = 0;   ///< Of a learner: since anybody last spoke to it.
   FollowerWatch followers_;
 
   bool installing_ = false;

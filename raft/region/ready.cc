@@ -28,6 +28,8 @@ void Peer::Step(const StoreLife& from, const raft::Message& message) {
   if (!SenderIsKnown(from, message)) return;
   unheard_ticks_ = 0;
   if (asleep()) WakeByMessage(message.from);
+  const auto* vote = std::get_if<raft::VoteResponse>(&message.body);
+  if (vote != nullptr && vote->commit.index == LogIndex()) NoteEmptyVoter(from.store);
   // Stale, misdirected or impossible messages are refused without a change; Raft's peers repeat what matters.
   raft_->Step(message).IgnoreError();
   AfterStep();
@@ -183,7 +185,8 @@ void Peer::SendOne(const raft::Message& message) {
   // A founder that got the parent's snapshot instead of the split has no replica of the child, and the candidate may
   // need its vote. It has stored and promised nothing, so it votes like any member with an empty log.
   const bool asks_founder = std::holds_alternative<raft::VoteRequest>(message.body) &&
-                            AddedAt(message.to) == LogIndex() && region_.epoch.version > 1;
+                            AddedAt(message.to) == LogIndex() && region_.epoch.version > 1 &&
+                            MayIntroduceTo(message.to);
   if (asks_founder || (from_leader && MayBeUnknown(message.to))) {
     return context_.transport.Introduce(routes_.StoreOf(message.to), region_, message);
   }

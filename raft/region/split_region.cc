@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "raft/region/peer.h"
 #include "raft/region/peer_id.h"
 #include "raft/region/split.h"
@@ -56,7 +58,7 @@ ApplyOutcome Peer::ApplySplit(ApplyBatch& batch, LogIndex index, const RegionCom
   record.begin = result->rest.begin;
   record.split_at = index;
   record.unsettled.clear();
-  unsettled_ticks_ = 0;
+  split_.unsettled_ticks = 0;
   for (const Region& child : result->children) record.unsettled.push_back(child.id);
   batch.children = std::move(result->children);
   return ApplyOutcome{.index = index};
@@ -91,7 +93,7 @@ bool Peer::SplitIsStuck() const {
   const Duration tick = context_.options.tick;
   const TunableDuration patience("timeout.region.split_stuck",
                                  tick * kStuckAfterElectionTimeouts * context_.raft.election_ticks, milliseconds(10));
-  return tick * unsettled_ticks_ >= patience.Get();
+  return tick * split_.unsettled_ticks >= patience.Get();
 }
 
 /// A member that needs a snapshot will never get the split from this log. Once it has the snapshot, a child's candidate
@@ -101,6 +103,50 @@ bool Peer::MaySkipSplit(PeerId member) const {
   if (!SplitIsStuck() || !conf().IsVoter(member)) return false;
   ORRERY_PROBE(context_.runtime.probes, "region.split.stuck");
   return true;
+}
+
+void Peer::LinkChildren() {
+  for (const RegionId region : record_.unsettled) {
+    if (Peer* child = host_.Find(region)) child->split_.parent = region_id();
+  }
+}
+
+Peer* Peer::UnsettledParent() const {
+  if (!split_.parent.valid() || raft_->log().last_index() > raft::kBootstrapIndex) return nullptr;
+  Peer* parent = host_.Find(split_.parent);
+  // Only a leader that knows of the split's commit changes the members, and a majority has stored that change.
+  if (parent == nullptr || parent->region_.epoch.conf_version != region_.epoch.conf_version) return nullptr;
+  const std::vector<RegionId>& children = parent->record_.unsettled;
+  return std::ranges::find(children, region_id()) == children.end() ? nullptr : parent;
+}
+
+/// A child's replica keeps the parent's state from before the split off its store. The parent's other voters may have
+/// no later state, and may need that store to learn that the split is committed. So a child's first leader is elected
+/// only by stores whose parent is past the split. From then on, every majority of the parent includes one of them.
+bool Peer::MayIntroduceTo(PeerId founder) const {
+  const Peer* parent = UnsettledParent();
+  if (parent == nullptr || parent->MayChildBeginOn(routes_.StoreOf(founder).store)) return true;
+  ORRERY_PROBE(context_.runtime.probes, "region.split.introduction_withheld");
+  return false;
+}
+
+/// A store that holds the split's entry refuses the child until it has applied it. A follower knows only of its leader
+/// that it holds the entry, and leaves the other stores to the child on the leader's store.
+bool Peer::MayChildBeginOn(StoreId store) const {
+  if (split_.known_to_majority == record_.split_at) return true;
+  if (!is_leader()) return Leader().store == store;
+  return std::ranges::any_of(raft_->progress(), [&](const raft::Progress& member) {
+    return member.match >= record_.split_at && routes_.StoreOf(member.peer).store == store;
+  });
+}
+
+/// If the parent's leader has an empty replica of the child, it skipped the split, and introduces the child to nobody.
+/// But it knew of the split's commit when it was elected, so the majority that stored an entry of its term knows too.
+void Peer::NoteEmptyVoter(StoreId store) {
+  Peer* parent = UnsettledParent();
+  if (parent == nullptr || parent->Leader().store != store || parent->applied_term_ != parent->term()) return;
+  ORRERY_PROBE(context_.runtime.probes, "region.split.leader_skipped");
+  parent->split_.known_to_majority = parent->record_.split_at;
 }
 
 /// Notes when the last split is settled. The stored record says so when it is next written: after a restart this looks

@@ -234,6 +234,93 @@ TEST_CASE("Split: both parts serve again if a store is lost right after it, and 
   }
 }
 
+void KeepLogsShort(StoreOptions& options) {
+  options.region.log_entries_max = 2;
+  options.region.log_entries_min = 0;
+}
+
+/// Begins a split, and returns at the moment when `replicas` replicas have applied it.
+void SplitOnSome(Cluster& cluster, const Bytes& user_key, uint64_t new_region, uint64_t replicas) {
+  const uint64_t wanted = cluster.ProbeCount("region.split.applied") + replicas;
+  cluster.Begin({[&cluster, user_key, new_region](KvClient&, AdminClient& admin) {
+    admin.Split(Row(user_key), RegionId(new_region), Deadline::After(cluster.Now(), milliseconds(100))).IgnoreError();
+  }});
+  cluster.world().RunUntil([&] { return cluster.ProbeCount("region.split.applied") == wanted; }, seconds(1));
+  REQUIRE(cluster.ProbeCount("region.split.applied") == wanted);
+}
+
+/// Leaves store 3 down and without a replica of region 10, which holds the keys before Key(30).
+void MissFirstSplit(Cluster& cluster) {
+  REQUIRE(cluster.Initialise().ok());
+  cluster.Crash(StoreId(3));
+  REQUIRE(SplitAt(cluster, Key(30), 10).ok());
+  cluster.PutMany(1000, 1040);
+  cluster.world().RunFor(seconds(5));  // The logs are compacted.
+  cluster.Boot(StoreId(3));
+  cluster.world().RunUntil([&] { return cluster.ProbeCount("region.snapshot.installed") == 1; }, seconds(5));
+  cluster.Crash(StoreId(3));
+  REQUIRE(cluster.ProbeCount("region.snapshot.installed") == 1);
+  REQUIRE(cluster.ProbeCount("region.peer.created") == 0);
+}
+
+TEST_CASE("Split: both parts serve again if only the lost leader knew of its commit, and a store lacks the parent") {
+  // The third store takes four steps: it creates a replica of each part, and installs a snapshot of each.
+  for (uint64_t variant = 0; variant < 8; ++variant) {
+    const uint64_t steps = variant / 2 + 1;
+    const bool restarts = variant % 2 == 1;
+    CAPTURE(steps);
+    CAPTURE(restarts);
+    const StoreId third(3);
+    Cluster cluster({.tune = KeepLogsShort});
+    MissFirstSplit(cluster);
+    const StoreId leader(cluster.watch().leader().value());
+    const StoreId follower(3 - leader.value());
+    SplitOnSome(cluster, Key(20), 11, 1);
+    cluster.Crash(follower);
+    if (restarts) {
+      cluster.world().RunFor(milliseconds(50));
+      cluster.Crash(leader);
+      cluster.Boot(leader);
+    }
+    cluster.Boot(third);
+    const auto steps_taken = [&] {
+      return cluster.ProbeCount("region.peer.created") + cluster.ProbeCount("region.snapshot.installed") - 1;
+    };
+    cluster.world().RunUntil([&] { return steps_taken() >= steps; }, seconds(10));
+    REQUIRE(steps_taken() >= steps);
+    cluster.Crash(leader);
+    cluster.Boot(follower);
+    cluster.world().RunFor(seconds(10));
+    for (const uint64_t key : {5, 25}) CHECK(cluster.Get(Key(key)) == "value" + std::to_string(1000 + key));
+    for (const uint64_t region : {10, 11}) CHECK(cluster.AwaitEqual({follower, third}, RegionId(region)));
+  }
+}
+
+TEST_CASE("Split: the only replica of a child gets its majority when a store that skipped the split leads the parent") {
+  uint64_t led_by_skipper = 0;
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    CAPTURE(seed);
+    Cluster cluster({.stores = 5, .seed = seed, .founders = 5, .tune = KeepLogsShort});
+    REQUIRE(cluster.Initialise().ok());
+    for (const uint64_t store : {4, 5}) cluster.Crash(StoreId(store));
+    cluster.PutMany(1000, 1040);
+    cluster.world().RunFor(seconds(5));  // The logs are compacted.
+    const StoreId leader(cluster.watch().leader().value());
+    const StoreId survivor(leader.value() % 3 + 1);
+    SplitOnSome(cluster, Key(20), 10, 1);
+    for (const StoreId store : {survivor, StoreId(survivor.value() % 3 + 1)}) cluster.Crash(store);
+    for (const uint64_t store : {4, 5}) cluster.Boot(StoreId(store));
+    cluster.world().RunUntil([&] { return cluster.ProbeCount("region.snapshot.installed") == 2; }, seconds(10));
+    REQUIRE(cluster.ProbeCount("region.snapshot.installed") == 2);
+    cluster.Crash(leader);
+    cluster.Boot(survivor);
+    cluster.world().RunFor(seconds(10));
+    for (const uint64_t key : {5, 25}) CHECK(cluster.Get(Key(key)) == "value" + std::to_string(1000 + key));
+    led_by_skipper += cluster.ProbeCount("region.split.leader_skipped");
+  }
+  CHECK(led_by_skipper > 0);
+}
+
 TEST_CASE("Split: a replica without data that was removed while its store was down asks whoever talks to the store") {
   const StoreId fourth(4);
   Cluster cluster({.stores = 4});

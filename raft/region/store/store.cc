@@ -107,9 +107,11 @@ Status Store::Load() {
   // Who waits for a snapshot holds nothing. What its region was when it was introduced may have become several, of
   // which others have begun here; the snapshot will claim what it needs.
   for (const auto& [region, peer] : peers_) {
+    peer->LinkChildren();
+    if (peer->initialised()) continue;
+    pending_.AddWaiting(peer->region());
     const Region& claimed = peer->region();
-    const bool claims = !peer->initialised() && !ranges_.IsTaken(claimed.begin, claimed.end, region);
-    if (claims) ranges_.Set(region, claimed.begin, claimed.end);
+    if (!ranges_.IsTaken(claimed.begin, claimed.end, region)) ranges_.Set(region, claimed.begin, claimed.end);
   }
   return Status::Ok();
 }
@@ -174,6 +176,7 @@ void Store::Touch(RegionId region) {
   if (peer == nullptr) {
     ticking_.erase(region);
     merging_.erase(region);
+    pending_.RemoveWaiting(region);
     return;
   }
   if (peer->merge().role != MergeRole::kNone) {
@@ -398,10 +401,10 @@ Status Store::CreateFounder(const Region& region, PeerId self, const raft::ConfS
   ORRERY_RETURN_IF_ERROR(peer->Load());
   Peer& founder = *(peers_[region.id] = std::move(peer));
   // A candidate that came before this replica would otherwise wait for an election timeout.
-  if (const auto early = early_.extract(region.id); !early.empty()) {
-    const raft::Message& request = early.mapped().message;
+  if (const auto early = pending_.TakeEarly(region.id)) {
+    const raft::Message& request = early->message;
     if (request.to == self && !std::get<raft::VoteRequest>(request.body).pre_vote) {
-      founder.Step(early.mapped().from, request);
+      founder.Step(early->from, request);
     }
   }
   Touch(region.id);

@@ -13,6 +13,7 @@
 #include "raft/region/store/changed_regions.h"
 #include "raft/region/store/helper_queue.h"
 #include "raft/region/store/inbox.h"
+#include "raft/region/store/pending_replicas.h"
 #include "raft/region/store/range_index.h"
 #include "raft/region/store/replica_removals.h"
 #include "raft/region/store/snapshot_queues.h"
@@ -81,7 +82,7 @@ class Store final : private RaftTransport::Listener,
   void Start();
 
   /// nullptr if this store has no replica of the region. Dies with the next suspension.
-  Peer* Find(RegionId region);
+  Peer* Find(RegionId region) override;
   const std::map<RegionId, std::unique_ptr<Peer>>& peers() const { return peers_.ordered(); }
   const std::map<RegionId, Tombstone>& tombstones() const { return removals_.tombstones(); }
   /// The replica that holds `row_key`; nullptr if none does. Dies with the next suspension.
@@ -124,10 +125,6 @@ class Store final : private RaftTransport::Listener,
   struct Submission {
     WriteBatch batch;
     std::vector<PersistTicket> tickets;
-  };
-  struct EarlyMessage {
-    StoreLife from;
-    raft::Message message;
   };
 
   // RaftTransport::Listener, Receiver (Channel::kSnapshot): take note.
@@ -215,8 +212,7 @@ class Store final : private RaftTransport::Listener,
   IndexedMap<RegionId, std::unique_ptr<Peer>> peers_;
   RangeIndex ranges_;                     ///< Of replicas, claimed ones too, and of rows that are being cleared.
   std::map<RegionId, Term> handed_over_;  ///< Since the store stops: what it led, and in which term.
-  /// The last vote request for each child whose parent has not applied the split here.
-  std::map<RegionId, EarlyMessage> early_;
+  PendingReplicas pending_;
 
   // Input, in order of arrival.
   Inbox frames_;

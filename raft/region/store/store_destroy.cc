@@ -85,13 +85,13 @@ void Store::OnSplit(Peer& parent, const std::vector<Region>& children,
     ranges_.Set(child.id, child.begin, child.end);
     Peer& founded = *(peers_[child.id] = std::move(peer));
     if (parent.is_leader()) founded.CampaignAsFounder();
-    if (const auto early = early_.find(child.id); early != early_.end()) {
+    if (const auto early = pending_.TakeEarly(child.id)) {
       ORRERY_PROBE(parts_.runtime.probes, "region.split.early_vote");
-      founded.Step(early->second.from, early->second.message);
-      early_.erase(early);
+      founded.Step(early->from, early->message);
     }
     Touch(child.id);
   }
+  parent.LinkChildren();
   Wake();
 }
 

@@ -1,10 +1,7 @@
-#include <algorithm>
-
 #include "raft/core/codec.h"
 #include "raft/region/peer_id.h"
 #include "raft/region/store/store.h"
 #include "runtime/base/probe.h"
-#include "runtime/base/tunable_size.h"
 #include "runtime/log.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
@@ -12,12 +9,6 @@
 // What arrives from other stores.
 
 namespace orrery {
-namespace {
-
-/// Early messages kept, at most.
-constexpr TunableSize kEarlyMax("size.raft.early_messages", 1024);
-
-}  // namespace
 
 void Store::OnFrame(Bytes frame) {
   // Legal: the loop may stand still at any time, until what came before fills the inbox.
@@ -141,12 +132,7 @@ bool Store::MayCreate(const Region& region, PeerId id) const {
   if (tombstone != tombstones().end() && tombstone->second.peer >= id) return false;
   // A waiting replica may claim less than it was introduced with, after a failed snapshot or a restart. A child that
   // began here could keep out its parent's snapshot, which the parent's other voters may need to commit the split.
-  return std::ranges::none_of(peers_, [&region](const auto& entry) {
-    if (entry.second->initialised()) return false;
-    const Region& awaited = entry.second->region();
-    return awaited.epoch.version < region.epoch.version &&
-           RangesOverlap(awaited.begin, awaited.end, region.begin, region.end);
-  });
+  return !pending_.HasOlderWaiting(region);
 }
 
 Peer* Store::CreatePeer(const Region& region, PeerId id) {
@@ -161,6 +147,7 @@ Peer* Store::CreatePeer(const Region& region, PeerId id) {
   ORRERY_LOG(parts_.runtime.log, LogLevel::kInfo, "region", "{}: became peer {}", ToString(region), id.value());
   Peer* created = peer.get();
   peers_[region.id] = std::move(peer);
+  pending_.AddWaiting(created->region());
   ranges_.Set(region.id, region.begin, region.end);
   dirty_.push_back(region.id);  // It needs ticks even if the message that introduced it is dropped.
   return created;
@@ -172,8 +159,7 @@ void Store::KeepEarly(const StoreLife& from, const EnvelopeItem& item, const raf
   const bool founder = AddedAt(message.to) == LogIndex(0) && AddedAt(message.from) == LogIndex(0);
   if (!founder || !std::holds_alternative<raft::VoteRequest>(message.body)) return;
   if (Find(item.region) != nullptr || tombstones().contains(item.region)) return;
-  if (kEarlyMax.ReachedBy(early_.size()) && !early_.contains(item.region)) early_.erase(early_.begin());
-  early_[item.region] = EarlyMessage{.from = from, .message = message};
+  pending_.KeepEarly(item.region, {.from = from, .message = message});
 }
 
 void Store::DispatchSnapshot(Bytes bytes) {

@@ -122,6 +122,7 @@ void Store::Install(RegionId region, raft::Ready ready, RegionId absorbed) {
   import.reset();
   if (status.ok() && absorbed.valid()) OnAbsorbed(absorbed, region, state_of.begin, state_of.end);
   if (status.ok()) status = peer->OnInstalled(ready);
+  pending_.RemoveWaiting(region);
   receiver_.Drop(region);
   if (!status.ok()) {
     parts_.runtime.process.Exit(status.Wrap("installing a snapshot of region " + ToString(region)));
