@@ -25,7 +25,7 @@ class Reconfiguration(Cluster):
     def test_a_new_cluster_is_finalized(self):
         self.boot()
         status = self.ctl("upgrade", "status")
-        self.assertEqual((status["cluster_version"], status["finalized"], status["can_roll_back"]), (4, True, False))
+        self.assertEqual((status["cluster_version"], status["finalized"], status["can_roll_back"]), (5, True, False))
 
     def test_only_the_operator_finalizes_an_existing_cluster(self):
         for store in self.ports:
@@ -38,8 +38,8 @@ class Reconfiguration(Cluster):
         self.assertIn("cluster version 1: rollback is possible", self.ok("ctl", "upgrade", "status", "-c", self.config))
         self.start(3)
         self.await_finalizable()
-        self.assertEqual(self.ctl("upgrade", "finalize"), {"cluster_version": 4})
-        self.assertIn("cluster version 4: finalized", self.ok("ctl", "upgrade", "status", "-c", self.config))
+        self.assertEqual(self.ctl("upgrade", "finalize"), {"cluster_version": 5})
+        self.assertIn("cluster version 5: finalized", self.ok("ctl", "upgrade", "status", "-c", self.config))
 
     def test_settings_and_labels(self):
         for store in self.ports:

@@ -113,7 +113,8 @@ TEST_CASE("Access: every native method, with no, wrong and right credentials") {
       const bool for_stores = name.starts_with("redis: ") ||
                               IsAmong(name,
                                       "Register StoreHeartbeat RegionHeartbeat Wait Garbage ReportGcBlockers "
-                                      "RegisterStore ReportStore ReportRegions Space Merge Forward ConfirmTerms");
+                                      "RegisterStore ReportStore ReportRegions Space Merge Forward ConfirmTerms "
+                                      "Admit CheckAddress");
       CHECK(IsAccessDenied(anonymous));
       CHECK(is_refused("unknown"));
       CHECK(is_refused("app") ==

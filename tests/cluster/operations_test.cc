@@ -182,7 +182,7 @@ TEST_CASE("Upgrade: a finalized cluster prepares a store that joins, and refuses
   test.cluster.ExpectExit(StoreId(4), StatusCode::kConflict);
   test.Restart(4);
   CHECK_FALSE(test.IsUp(4));
-  CHECK(Mentions(test.LastExit(), "the cluster has version 4"));
+  CHECK(Mentions(test.LastExit(), "the cluster has version 5"));
   test.old = {};
   test.Restart(4);
   CHECK(test.Show().processes.at(3).prepared_version == kClusterVersion);
