@@ -110,6 +110,7 @@ class Parser {
       const std::string_view name = SettingNameOf(key);
       if (FindSharedSetting(name) != nullptr && table.at_path(key)) config_.stated_settings.emplace(name);
     }
+    if (config_.allows_plain) config_.stated_settings.emplace("encryption");  // It announces a conversion.
     return std::move(config_);
   }
 

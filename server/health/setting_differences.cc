@@ -52,15 +52,24 @@ std::optional<Problem> CheckFollowers(const SharedSetting& setting, const Settin
       fmt::format("correct the flags or files of these stores, or run `ctl config set {}=VALUE`", setting.name)};
 }
 
+/// `allow_plain = true`, and the modes of TLS that exist only as steps.
+bool AnnouncesConversion(const SharedSetting& setting, const SettingValue& own) {
+  if (setting.type == SharedSetting::Type::kTlsMode) return own.text == "accept" || own.text == "dial";
+  return setting.name == "encryption" && own.is_explicit;
+}
+
 std::optional<Problem> CheckAgreement(const SharedSetting& setting, const SettingValue* decided,
                                       const std::vector<ReportedSettings>& stores) {
   StoresByValue values;
+  bool is_intended = decided != nullptr && decided->is_explicit && !setting.Protects(decided->text);
   for (const ReportedSettings& each : stores) {
-    if (const SettingValue* const own = FindValue(each.own, setting.name)) values[own->text].push_back(each.store);
+    const SettingValue* const own = FindValue(each.own, setting.name);
+    if (own == nullptr) continue;
+    values[own->text].push_back(each.store);
+    is_intended |= AnnouncesConversion(setting, *own);
   }
   if (values.size() < 2) return std::nullopt;
-  const bool is_lifted = decided != nullptr && decided->is_explicit && !setting.Protects(decided->text);
-  return Problem{is_lifted ? Severity::kNotice : Severity::kWarning, kSettingDiffers,
+  return Problem{is_intended ? Severity::kNotice : Severity::kWarning, kSettingDiffers,
                  fmt::format("the stores differ in {}: {}", setting.name, DescribeValues(values)),
                  setting.scope() == SettingScope::kRequirement
                      ? "give all stores the same value; the cluster then requires it of new ones"

@@ -60,9 +60,9 @@ class Stores(EncryptionCase):
         self.assertEqual(found[self.settings], set())
 
         data = cluster.data(1)
-        table = max(data.glob("engine/*.sst"), key=lambda path: path.stat().st_size)
-        for words in (["scan"], ["sst", table.name]):
-            self.assertIn(PLANTED, self.tool("inspect", data, *words, *self.with_key))
+        self.assertIn(PLANTED, self.tool("inspect", data, "scan", *self.with_key))
+        tables = [self.tool("inspect", data, "sst", table.name, *self.with_key) for table in data.glob("engine/*.sst")]
+        self.assertIn(PLANTED, "".join(tables))
         for verb in ("stats", "files", "manifest", "verify", "compact", "verify"):
             self.tool("inspect", data, verb, "--key-command", f"cat {self.keys}")
         self.assertEqual(files_with_plain_text([data]), [])

@@ -268,11 +268,11 @@ class Directories(JoiningCase):
         self.ctl("init")
         self.assertEqual(self.ctl("config", "show")["replicas"], "1")
         self.boot(1, "--label", "rack=r", "--redis-address", "none", ORRERY_LABELS="host=h1,zone=",
-                  ORRERY_SET="raft.heartbeat_ticks=2; name='a;b'\nplacement.versions_kept_ms=30m")
+                  ORRERY_SET="raft.heartbeat_ticks=2; name='a;b'\nlimits.slow_request_ms=30m")
         self.await_caught_up(1)
         first = self.id_of(1)
         self.assertEqual(self.ctl("store", "show", "--store", first)["labels"], {"host": "h1", "rack": "r"})
-        self.assertRegex(page(self.hosts[1], "/config")[1], r"versions_kept_ms\D+1800000")
+        self.assertRegex(page(self.hosts[1], "/config")[1], r"slow_request_ms\D+1800000")
         self.assertRaises(ConnectionRefusedError, socket.create_connection, (self.hosts[1], 6379))
         for is_running in (True, False):
             store = self.id_of(1)
