@@ -436,7 +436,7 @@ TEST_CASE("Old versions: from cluster version 4 on, a safe point costs an idle r
   CHECK(entries_in(seconds(20)) >= 9);
   REQUIRE(scene.cluster.Finalize().ok());
   scene.Wait(seconds(30));
-  CHECK(entries_in(seconds(30)) == 0);
+  CHECK(entries_in(seconds(60)) == 0);
   CHECK(scene.cluster.ProbeCount("server.garbage.safe_point_unlogged") >= 3 * 15);  // The safe point has moved on.
 }
 
