@@ -11,7 +11,7 @@
 #include "runtime/base/key_span.h"
 
 /// A *fence* closes key ranges to clients while a restore or an import, called a *job*, fills them
-/// (docs/internals/decisions/0017-backup.md). Deleting a keyspace closes it to new data permanently.
+/// (docs/internals/decisions/0017-backup.md). Deleting a keyspace closes it to reads and new data permanently.
 ///
 ///   fence  := job:u64 phase:u8 start:varint commit:varint source:length-prefixed count:varint { begin end }
 ///   fences := count:varint { fence } count:varint { finished job:u64 } [ count:varint { deleted keyspace:u32 } ]
@@ -78,7 +78,7 @@ class Fences {
   /// Fails with kBusy, naming the job, if any job other than `except_job` has closed a part of [begin, end).
   Status CheckOpen(ByteView begin, ByteView end, uint64_t except_job = 0) const;
   Status CheckOpen(ByteView row_key) const;
-  /// Checks a write that adds data. Fails with kInvalidArgument if the row's keyspace is deleted.
+  /// Checks a read, or a write that adds data. Fails with kInvalidArgument if the row's keyspace is deleted.
   Status CheckKeyspace(ByteView row_key) const;
   /// Returns the job's fence, or null if it has none in this region. The pointer is valid until the next change.
   const Fence* Find(uint64_t job) const;

@@ -51,16 +51,21 @@ enum class PdAdminMethod : uint16_t {
   kServiceSafePoint = 102,  ///< ServiceOrder -> GcOverview after the change.
   kGcSafePoint = 103,       ///< The timestamp to raise the GC safe point to -> GcOverview.
   kKeyspaces = 104,         ///< Empty -> KeyspaceList.
-  /// KeyspaceOverview with the new name and the lowest acceptable id -> KeyspaceList after the change.
+  /// KeyspaceOverview with the new name and the preferred id, or 0 -> KeyspaceList after the change.
   kCreateKeyspace = 105,
   /// A time in milliseconds since 1970 -> a timestamp of that time or later.
   kAdvanceTime = 106,
-  /// KeyspaceOverview with the keyspace's name and id -> KeyspaceList after the change.
+  /// KeyspaceOverview with the name and id of a keyspace that the caller has erased -> KeyspaceList after the change.
   kDeleteKeyspace = 107,
   // The messages of the following methods are declared in api/pd/moment.h.
   kJudgeMoment = 108,    ///< Moment -> MomentVerdict, which says whether the cluster's history contains it.
   kKeyspaceLives = 109,  ///< A timestamp -> KeyspaceLives, without the keyspaces that were deleted by then.
   kSkipRevisions = 110,  ///< Empty -> empty. Moves etcd's next revision beyond those of any earlier cluster.
+  // Without Feature::kOwnedKeyspaces, the next two methods fail with kVersionMismatch.
+  kKeyspaceHistory = 111,  ///< A timestamp -> KeyspaceHistory. It replaces kKeyspaceLives.
+  /// KeyspaceOverview with the keyspace's name and id -> empty, once the deletion is recorded. PD then finishes it.
+  kBeginKeyspaceDeletion = 112,
+  kKeyspaceDeletions = 113,  ///< Empty -> KeyspaceDeletions (api/pd/pd_admin_api.h).
 };
 
 /// The methods that PD serves for deadlock detection and garbage collection (api/txn_driver_api.h).
@@ -268,6 +273,9 @@ inline constexpr MethodInfo kMethodTable[] = {
     {PdAdminMethod::kJudgeMoment, "JudgeMoment", kUser, kRead, kRequest, 4},
     {PdAdminMethod::kKeyspaceLives, "KeyspaceLives", kAdmin, kRead, kRequest, 4},
     {PdAdminMethod::kSkipRevisions, "SkipRevisions", kAdmin, kIdempotent, kRequest, 4},
+    {PdAdminMethod::kKeyspaceHistory, "KeyspaceHistory", kAdmin, kRead, kRequest, 5},
+    {PdAdminMethod::kBeginKeyspaceDeletion, "BeginKeyspaceDeletion", kAdmin, kIdempotent, kRequest, 5},
+    {PdAdminMethod::kKeyspaceDeletions, "KeyspaceDeletions", kUser, kRead, kRequest, 5},
     {TxnDriverMethod::kWait, "Wait", kStore, kIdempotent, kRequest, 1},
     {TxnDriverMethod::kGarbage, "Garbage", kStore, kIdempotent, kRequest, 1},
     {TxnDriverMethod::kReportGcBlockers, "ReportGcBlockers", kStore, kIdempotent, kRequest, 2},

@@ -44,6 +44,7 @@ orrery_library(orrery_faults
     invariants/memory_invariant.cc invariants/slow_store_invariant.cc invariants/snapshot_cost_invariant.cc invariants/trouble_log.cc
     invariants/disk_invariants.cc invariants/invariant_list.cc invariants/stop_permit_invariant.cc
     history/application.cc history/archivist.cc history/feed_copy.cc history/history_drill.cc history/lineage.cc
+    history/staying_client.cc
     joining/joined_cluster.cc joining/joining_drill.cc
     recovery/backup_drill.cc recovery/offline_tool.cc recovery/later_cluster.cc recovery/recovery_drill.cc
     recovery/write_ledger.cc

@@ -36,5 +36,5 @@ orrery_test(orrery_pd_etcd_test SOURCES etcd/etcd_test.cc LIBRARIES orrery_pd_et
 orrery_library(orrery_pd_service
   SOURCES service/pd_leader.cc service/pd_leader_admin.cc service/pd_service.cc service/txn_driver.cc
     service/majority_clock.cc service/pd_leader_cluster.cc service/pd_leader_access.cc service/pd_leader_history.cc
-    service/etcd_leader.cc
+    service/etcd_leader.cc service/keyspace_keeper.cc
   LIBRARIES orrery_pd_etcd orrery_client orrery_error_reply orrery_txn)

@@ -92,6 +92,27 @@ TEST_CASE("Timeline: keyspaces keep the times of their creation and deletion") {
   CHECK_FALSE(first.Includes(Timestamp(20)));
 }
 
+TEST_CASE("Timeline: from cluster version 5 on, no number is counted, and a deletion is recorded before it ends") {
+  CHECK(DecideKeyspaceDeletionBegins(TimelineFixture().state, "shop", 9).code() == StatusCode::kVersionMismatch);
+  TimelineFixture fixture(FirstVersionWith(Feature::kOwnedKeyspaces));
+  const PdState& state = fixture.state;
+  fixture.Do(DecideKeyspace(state, "shop", 9));
+  fixture.Do(DecideKeyspace(state, "bank", 4));
+  for (const uint32_t used : {0, 4, 9}) CHECK(DecideKeyspace(state, "next", used).code() == StatusCode::kBusy);
+  CHECK(DecideKeyspaceDeletionBegins(state, "shop", 4).code() == StatusCode::kNotFound);
+  fixture.Do(DecideKeyspaceDeletionBegins(state, "shop", 9));
+  CHECK(state.keyspaces().at("#-9") == 9);  // The name is stored.
+  CHECK(DecideKeyspaceDeletionBegins(state, "shop", 9).value().records.empty());
+  CHECK(LiveKeyspaces(state) == std::map<std::string, uint32_t>{{"bank", 4}, {"shop", 9}});
+  CHECK(KeyspacesBeingDeleted(state) == std::map<uint32_t, std::string>{{9, "shop"}});
+  CHECK(DecideKeyspace(state, "shop", 5).code() == StatusCode::kAlreadyExists);
+  fixture.Do(DecideKeyspaceDeletion(state, "shop", 9));
+  CHECK(DecideKeyspace(state, "shop", 9).code() == StatusCode::kBusy);
+  fixture.Do(DecideKeyspace(state, "shop", 5));
+  CHECK(DecideKeyspaceDeletionBegins(state, "shop", 9).value().records.empty());  // A late copy.
+  CHECK(KeyspacesBeingDeleted(state).empty());
+}
+
 TEST_CASE("Timeline: its records are frozen") {
   const Timeline timeline{.founded_ms = 1, .revision_floor_ms = 2, .eras = {{.id = 3, .begins_ms = 4}}};
   CHECK(RecordName(timeline) == "h");

@@ -73,6 +73,8 @@ Result<LockAnswer> Commands::TryLock(Locking& locking, RegionId region, const Lo
   std::vector<Bytes> row_keys;
   for (const KeyToLock& key : request.keys) row_keys.push_back(key.row_key);
   ORRERY_ASSIGN_OR_RETURN(Turn turn, leaders_.BeginLocking(region, std::move(row_keys), deadline));
+  // The answer tells what the keys hold, even if none of them gets locked.
+  for (const KeyToLock& key : request.keys) ORRERY_RETURN_IF_ERROR(turn.snapshot().CheckKeyspace(key.row_key));
   if (request.terms.start <= turn.garbage().safe) {
     Refusal refusal{
         .kind = Refusal::Kind::kTooOld, .row_key = request.keys.front().row_key, .start = request.terms.start};

@@ -19,6 +19,10 @@ struct Keyspace {
 };
 inline constexpr char kDefaultKeyspaceName[] = "DEFAULT";
 inline constexpr uint32_t kKeyspaceMax = (uint32_t{1} << 24) - 1;
+/// PD draws the numbers of new keyspaces from this range. It leaves out the low numbers, which clusters below version 5
+/// count up, and as many at the top.
+inline constexpr uint32_t kDrawnKeyspaceMin = uint32_t{1} << 16;
+inline constexpr uint32_t kDrawnKeyspaceMax = kKeyspaceMax - kDrawnKeyspaceMin;
 
 /// Mode, keyspace and user key one behind the other, not encoded: what clients of API V2 send. Requires: a keyspace of
 /// at most kKeyspaceMax.

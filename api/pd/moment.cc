@@ -17,6 +17,9 @@ void VisitFields(Is<KeyspaceLife> auto& m, auto& fields) {
 void VisitFields(Is<KeyspaceLives> auto& m, auto& fields) {
   fields(m.lives, m.numbers_below);
 }
+void VisitFields(Is<KeyspaceHistory> auto& m, auto& fields) {
+  fields(m.lives, m.deleted);
+}
 
 }  // namespace field_codec
 
@@ -24,6 +27,9 @@ Bytes EncodePd(const Moment& message) {
   return field_codec::WriteFields(message);
 }
 Bytes EncodePd(const MomentVerdict& message) {
+  return field_codec::WriteFields(message);
+}
+Bytes EncodePd(const KeyspaceHistory& message) {
   return field_codec::WriteFields(message);
 }
 Bytes EncodePd(const KeyspaceLives& message) {
@@ -41,6 +47,10 @@ Result<MomentVerdict> DecodePd(ByteView bytes) {
 template <>
 Result<KeyspaceLives> DecodePd(ByteView bytes) {
   return field_codec::ReadFields<KeyspaceLives>(bytes, "KeyspaceLives");
+}
+template <>
+Result<KeyspaceHistory> DecodePd(ByteView bytes) {
+  return field_codec::ReadFields<KeyspaceHistory>(bytes, "KeyspaceHistory");
 }
 
 }  // namespace orrery

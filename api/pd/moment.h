@@ -49,9 +49,16 @@ struct KeyspaceLives {
   uint32_t numbers_below = 1;       ///< No keyspace has had this number or a larger one.
 };
 
+/// The keyspaces of a cluster whose numbers need not rise.
+struct KeyspaceHistory {
+  std::vector<KeyspaceLife> lives;  ///< As in KeyspaceLives.
+  std::vector<uint32_t> deleted;    ///< The numbers of all keyspaces whose deletion has ever begun, ascending.
+};
+
 Bytes EncodePd(const Moment& message);
 Bytes EncodePd(const MomentVerdict& message);
 Bytes EncodePd(const KeyspaceLives& message);
+Bytes EncodePd(const KeyspaceHistory& message);
 
 template <>
 Result<Moment> DecodePd(ByteView bytes);
@@ -59,5 +66,7 @@ template <>
 Result<MomentVerdict> DecodePd(ByteView bytes);
 template <>
 Result<KeyspaceLives> DecodePd(ByteView bytes);
+template <>
+Result<KeyspaceHistory> DecodePd(ByteView bytes);
 
 }  // namespace orrery

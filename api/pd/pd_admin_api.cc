@@ -32,11 +32,24 @@ void VisitFields(Is<KeyspaceOverview> auto& m, auto& fields) {
 void VisitFields(Is<KeyspaceList> auto& m, auto& fields) {
   fields(m.keyspaces);
 }
+void VisitFields(Is<KeyspaceDeletion> auto& m, auto& fields) {
+  fields(m.keyspace, m.steps, m.is_stalled);
+}
+void VisitFields(Is<KeyspaceDeletions> auto& m, auto& fields) {
+  fields(m.deletions);
+}
 
 }  // namespace field_codec
 
 using field_codec::ReadFields;
 using field_codec::WriteFields;
+
+const KeyspaceDeletion* KeyspaceDeletions::Find(uint32_t id) const {
+  for (const KeyspaceDeletion& deletion : deletions) {
+    if (deletion.keyspace.id == id) return &deletion;
+  }
+  return nullptr;
+}
 
 Bytes EncodePd(const OperatorList& message) {
   return WriteFields(message);
@@ -57,6 +70,9 @@ Bytes EncodePd(const KeyspaceOverview& message) {
   return WriteFields(message);
 }
 Bytes EncodePd(const KeyspaceList& message) {
+  return WriteFields(message);
+}
+Bytes EncodePd(const KeyspaceDeletions& message) {
   return WriteFields(message);
 }
 
@@ -87,6 +103,10 @@ Result<KeyspaceOverview> DecodePd(ByteView bytes) {
 template <>
 Result<KeyspaceList> DecodePd(ByteView bytes) {
   return ReadFields<KeyspaceList>(bytes, "KeyspaceList");
+}
+template <>
+Result<KeyspaceDeletions> DecodePd(ByteView bytes) {
+  return ReadFields<KeyspaceDeletions>(bytes, "KeyspaceDeletions");
 }
 
 }  // namespace orrery

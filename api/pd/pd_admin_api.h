@@ -79,6 +79,18 @@ struct KeyspaceList {
   std::vector<KeyspaceOverview> keyspaces;  ///< By number.
   friend bool operator==(const KeyspaceList&, const KeyspaceList&) = default;
 };
+/// A deletion that is recorded, but not finished. Its keyspace is still listed.
+struct KeyspaceDeletion {
+  KeyspaceOverview keyspace;
+  uint64_t steps = 0;      ///< The number of requests with which PD's present leader has advanced it.
+  uint8_t is_stalled = 0;  ///< It has not advanced for several seconds.
+};
+struct KeyspaceDeletions {
+  std::vector<KeyspaceDeletion> deletions;  ///< By number.
+
+  /// Null if that keyspace is not being deleted.
+  const KeyspaceDeletion* Find(uint32_t id) const;
+};
 
 Bytes EncodePd(const OperatorList& message);
 Bytes EncodePd(const Sentences& message);
@@ -87,6 +99,7 @@ Bytes EncodePd(const GcOverview& message);
 Bytes EncodePd(const ServiceOrder& message);
 Bytes EncodePd(const KeyspaceOverview& message);
 Bytes EncodePd(const KeyspaceList& message);
+Bytes EncodePd(const KeyspaceDeletions& message);
 
 template <>
 Result<OperatorList> DecodePd(ByteView bytes);
@@ -102,5 +115,7 @@ template <>
 Result<KeyspaceOverview> DecodePd(ByteView bytes);
 template <>
 Result<KeyspaceList> DecodePd(ByteView bytes);
+template <>
+Result<KeyspaceDeletions> DecodePd(ByteView bytes);
 
 }  // namespace orrery

@@ -101,7 +101,9 @@ Status ChooseKeyspace(Cluster& cluster, backup::Repository& repository, const Ma
       verifying.bytes_per_second = 0;
       ORRERY_RETURN_IF_ERROR(backup::VerifyBackup(cluster.runtime(), repository, manifest, verifying));
     }
-    ORRERY_ASSIGN_OR_RETURN(const Keyspace created, backup::FindOrCreateKeyspace(cluster, into));
+    // Under another name it is another tenant, which the clients of the original must not reach.
+    const uint32_t wanted_id = into == name ? options.only->id : 0;
+    ORRERY_ASSIGN_OR_RETURN(const Keyspace created, backup::FindOrCreateKeyspace(cluster, into, wanted_id));
     names[created.id] = into;
   }
   ORRERY_ASSIGN_OR_RETURN(options.into, FindKeyspace(names, into, "the cluster"));
@@ -154,6 +156,9 @@ Status RestoreManifest(Cluster& cluster, backup::Repository& repository, const M
   const StopHint hint(backup::kRestoreLeftClosed);
   ORRERY_ASSIGN_OR_RETURN(const backup::RestoreReport report, backup::Restore(cluster, repository, manifest, options));
   PrintRestored(manifest, report, display.End(), arguments.session.json);
+  display.Notice(
+      "a backup holds no settings, so this cluster's own settings and requirements apply; `ctl config show` lists "
+      "them");
   return Status::Ok();
 }
 

@@ -9,27 +9,35 @@
 namespace orrery::cli {
 namespace {
 
-Status Show(const PdSession& session, const KeyspaceList& list) {
+Status Show(const PdSession& session, const KeyspaceList& list, const KeyspaceDeletions& deletions) {
   nlohmann::json all = nlohmann::json::array();
-  Table table({"keyspace", "number"});
+  Table table({"keyspace", "number", "state"});
   for (const KeyspaceOverview& keyspace : list.keyspaces) {
-    all.push_back({{"keyspace", keyspace.name}, {"number", keyspace.id}});
-    table.Add({keyspace.name, std::to_string(keyspace.id)});
+    const char* const state = deletions.Find(keyspace.id) == nullptr ? "active" : "deleting";
+    all.push_back({{"keyspace", keyspace.name}, {"number", keyspace.id}, {"state", state}});
+    table.Add({keyspace.name, std::to_string(keyspace.id), state});
   }
   Print("{}", session.json() ? DumpJson(all) + "\n" : table.ToString());
   return Status::Ok();
 }
 
+/// The change is made, so the command succeeds even if the states cannot be learned.
+Status ShowAfterChange(const PdSession& session, const KeyspaceList& list) {
+  return Show(session, list, ListKeyspaceDeletions(session.pd, session.until()).value_or(KeyspaceDeletions()));
+}
+
 Status ListKeyspaces(const PdSession& session) {
+  // In this order, a deletion that ends between the two requests is not shown as active.
+  ORRERY_ASSIGN_OR_RETURN(const KeyspaceDeletions deletions, ListKeyspaceDeletions(session.pd, session.until()));
   ORRERY_ASSIGN_OR_RETURN(const KeyspaceList list, session.Ask<KeyspaceList>(PdAdminMethod::kKeyspaces));
-  return Show(session, list);
+  return Show(session, list, deletions);
 }
 
 Status CreateKeyspace(const PdSession& session) {
   const KeyspaceOverview wanted{.name = session.arguments.keyspace};
   ORRERY_ASSIGN_OR_RETURN(const KeyspaceList list,
                           session.Ask<KeyspaceList>(PdAdminMethod::kCreateKeyspace, EncodePd(wanted)));
-  return Show(session, list);
+  return ShowAfterChange(session, list);
 }
 
 Status DeleteKeyspaceNamed(const PdSession& session) {
@@ -38,8 +46,8 @@ Status DeleteKeyspaceNamed(const PdSession& session) {
                           FindKeyspace(session.pd, session.arguments.keyspace, session.until()));
   ORRERY_ASSIGN_OR_RETURN(const KeyspaceList left,
                           DeleteKeyspace(own.runtime, own.rpc, session.pd, own.client_options(), keyspace,
-                                         StepDeadlines(own, "deleting, requests done:")));
-  return Show(session, left);
+                                         StepDeadlines(own, "deleting, steps done:")));
+  return ShowAfterChange(session, left);
 }
 
 }  // namespace

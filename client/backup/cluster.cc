@@ -6,6 +6,7 @@
 #include "api/pd/pd_admin_api.h"
 #include "client/access_client.h"
 #include "client/caller.h"
+#include "client/keyspace_client.h"
 #include "client/kv_client.h"
 #include "client/upgrade_client.h"
 #include "runtime/base/tunable_duration.h"
@@ -216,6 +217,9 @@ Result<std::map<uint32_t, std::string>> Cluster::Keyspaces() {
 
 Result<KeyspaceLives> Cluster::KeyspaceLivesSince(Timestamp since) {
   if (pd_ != nullptr) {
+    auto history = pd_->Call<KeyspaceHistory>(PdAdminMethod::kKeyspaceHistory, EncodePd(since.value()), Soon());
+    if (history.ok()) return KeyspaceLives{.lives = std::move(history->lives), .numbers_below = 0};
+    if (history.code() != StatusCode::kVersionMismatch) return history.status();
     Result<KeyspaceLives> known =
         pd_->Call<KeyspaceLives>(PdAdminMethod::kKeyspaceLives, EncodePd(since.value()), Soon());
     if (known.code() != StatusCode::kVersionMismatch) return known;
@@ -226,11 +230,24 @@ Result<KeyspaceLives> Cluster::KeyspaceLivesSince(Timestamp since) {
   return all;
 }
 
+Result<std::optional<std::set<uint32_t>>> Cluster::DeletedKeyspaces() {
+  std::optional<std::set<uint32_t>> deleted;
+  if (pd_ == nullptr) return deleted;
+  const auto history =
+      pd_->Call<KeyspaceHistory>(PdAdminMethod::kKeyspaceHistory, EncodePd(uint64_t{UINT64_MAX}), Soon());
+  if (history.code() == StatusCode::kVersionMismatch) return deleted;
+  ORRERY_RETURN_IF_ERROR(history.status());
+  deleted.emplace(history->deleted.begin(), history->deleted.end());
+  return deleted;
+}
+
 /// A deletion marks the region with the keyspace's first row before any other, and removes the name last.
 Status Cluster::DropDeletedKeyspaces(std::map<uint32_t, std::string>& names) {
   if (names.upper_bound(Keyspace().id) == names.end()) return Status::Ok();
   ORRERY_ASSIGN_OR_RETURN(const auto present, Keyspaces());
   std::erase_if(names, [&present](const auto& keyspace) { return !present.contains(keyspace.first); });
+  ORRERY_ASSIGN_OR_RETURN(const KeyspaceDeletions unfinished, ListKeyspaceDeletions(*pd_, Soon()));
+  for (const KeyspaceDeletion& deletion : unfinished.deletions) names.erase(deletion.keyspace.id);
   const Bytes end = RangeOf(KeyMode::kRaw, std::nullopt).end;
   Bytes asked_up_to;
   for (const auto& [id, name] : std::map(names)) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <vector>
 
 #include "api/cluster_version.h"
@@ -76,8 +77,11 @@ class Cluster {
   /// Returns the names of the keyspaces by id. A cluster without PD has only the default keyspace.
   Result<std::map<uint32_t, std::string>> Keyspaces();
   /// Returns the lifetimes of the keyspaces that were not yet deleted at `since`. If PD runs a release before 0.4.0,
-  /// the result only lists the keyspaces that exist now.
+  /// the result only lists the keyspaces that exist now. From cluster version 5 on, its `numbers_below` is 0.
   Result<KeyspaceLives> KeyspaceLivesSince(Timestamp since);
+  /// Returns the numbers of all keyspaces whose deletion PD has recorded, finished or not. Nullopt below cluster
+  /// version 5.
+  Result<std::optional<std::set<uint32_t>>> DeletedKeyspaces();
   /// Removes from `names` the keyspaces whose deletion has begun: they may have lost some of their rows.
   Status DropDeletedKeyspaces(std::map<uint32_t, std::string>& names);
   /// Returns the users and roles as a blob of AccessClient::Export, which is empty in a cluster without PD.

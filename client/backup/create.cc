@@ -92,6 +92,7 @@ class ClusterBackup final : public RowSource {
     // The cut may have outlasted the hold. A read notices if that has cost any versions.
     HoldVersions(cut.at, options_.hold, Deadline::After(runtime_.clock.Now(), kHoldChangeTimeout.Get())).IgnoreError();
     ORRERY_ASSIGN_OR_RETURN(const KeyspaceLives keyspaces, cluster_.KeyspaceLivesSince(Timestamp(UINT64_MAX)));
+    ORRERY_ASSIGN_OR_RETURN(auto deleted_keyspaces, cluster_.DeletedKeyspaces());
     ORRERY_ASSIGN_OR_RETURN(Bytes access, options_.with_access ? cluster_.ExportAccess() : Bytes());
     std::map<Bytes, Bytes> etcd_keys;
     if (options_.with_access) {
@@ -112,6 +113,7 @@ class ClusterBackup final : public RowSource {
       if (IsInScope(Keyspace{life.id})) draft_.keyspaces[life.id] = life.name;
     }
     draft_.keyspaces_below = draft_.era == 0 ? 0 : keyspaces.numbers_below;
+    draft_.deleted_keyspaces = std::move(deleted_keyspaces);
     has_state_ = true;
     ORRERY_RETURN_IF_ERROR(copier_.Save());
     is_saved_ = true;
@@ -122,14 +124,23 @@ class ClusterBackup final : public RowSource {
   /// loses its name, and no restore takes its rows.
   Status CheckKeyspaces() {
     std::map<uint32_t, std::string> names = draft_.keyspaces;
+    // Raw keys that are read one by one may be of a keyspace that was created meanwhile.
+    if (draft_.raw_per_key && !draft_.IsPartial()) {
+      ORRERY_ASSIGN_OR_RETURN(auto present, cluster_.Keyspaces());
+      names.merge(present);
+    }
+    const std::map<uint32_t, std::string> seen = names;
     ORRERY_RETURN_IF_ERROR(cluster_.DropDeletedKeyspaces(names));
-    for (const auto& [id, name] : draft_.keyspaces) {
+    ORRERY_ASSIGN_OR_RETURN(auto deleted, cluster_.DeletedKeyspaces());
+    for (const auto& [id, name] : seen) {
       if (names.contains(id)) continue;
+      if (deleted) deleted->insert(id);  // PD does not know of a deletion that release 0.4.0 has only begun.
       ORRERY_PROBE(runtime_.probes, "backup.keyspace_deleted");
       if (names.empty()) return {StatusCode::kNotFound, "keyspace " + Printable(name) + " is being deleted"};
       Notice("keyspace " + Printable(name) + " is being deleted, so the backup leaves it out");
     }
     draft_.keyspaces = std::move(names);
+    draft_.deleted_keyspaces = std::move(deleted);
     return Status::Ok();
   }
 

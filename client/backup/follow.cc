@@ -8,6 +8,7 @@
 #include "client/backup/find_history.h"
 #include "client/backup/restorable.h"
 #include "client/feed/version_hold.h"
+#include "client/keyspace_client.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_duration.h"
 #include "runtime/clock.h"
@@ -50,7 +51,9 @@ class Follower {
   /// In a cluster that was founded again, the number may be another tenant's.
   Status CheckKeyspace() const {
     if (options_.keyspace.empty()) return Status::Ok();
+    ORRERY_ASSIGN_OR_RETURN(const KeyspaceDeletions unfinished, ListKeyspaceDeletions(*cluster_.pd(), cluster_.Soon()));
     ORRERY_ASSIGN_OR_RETURN(auto names, cluster_.Keyspaces());
+    for (const KeyspaceDeletion& deletion : unfinished.deletions) names.erase(deletion.keyspace.id);
     if (names[options_.scope.keyspace.value_or(Keyspace()).id] == options_.keyspace) return Status::Ok();
     return {StatusCode::kWrongTarget, "keyspace " + Printable(options_.keyspace) +
                                           " was deleted; if it has been created again, start the command again"};

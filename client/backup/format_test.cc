@@ -77,6 +77,22 @@ TEST_CASE("backup format: a history and an era make format 3, which ends with th
   CHECK(DecodeManifest(expected).value() == manifest);
 }
 
+TEST_CASE("backup format: the numbers of deleted keyspaces make format 4, in which the highest number means nothing") {
+  Manifest manifest = Example();
+  manifest.era = 6;
+  manifest.keyspaces = {{0, "DEFAULT"}, {7, "counted"}, {kDrawnKeyspaceMin, "drawn"}};
+  CHECK(manifest.KeyspacesBelow() == 8);
+  Bytes expected = EncodeManifest(manifest);
+  expected.resize(expected.size() - 4);
+  expected[8] = 4;
+  Encoder(expected).Varint(2).Fixed32(3).Fixed32(900'000);
+  Encoder(expected).Fixed32(Crc32c(expected));
+  manifest.deleted_keyspaces = {3, 900'000};
+  CHECK(EncodeManifest(manifest) == expected);
+  CHECK(DecodeManifest(expected).value() == manifest);
+  CHECK(manifest.KeyspacesBelow() == 1);
+}
+
 TEST_CASE("backup format: every truncation and every flipped byte of a manifest is refused") {
   const Bytes whole = EncodeManifest(Example());
   for (size_t at = 0; at < whole.size(); ++at) {
@@ -96,7 +112,7 @@ TEST_CASE("backup format: a manifest cannot name an object outside of a backup")
 TEST_CASE("backup format: a later format is told from damage") {
   Bytes later = EncodeManifest(Example());
   later.resize(later.size() - 4);
-  later[8] = 4;
+  later[8] = 5;
   Encoder(later).Fixed32(Crc32c(later));
   CHECK(DecodeManifest(later).code() == StatusCode::kVersionMismatch);
 }

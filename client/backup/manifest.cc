@@ -15,6 +15,7 @@ constexpr ByteView kManifestMagic = "ORRERYBK";
 constexpr uint8_t kFirstManifestVersion = 1;
 constexpr uint8_t kEtcdManifestVersion = 2;
 constexpr uint8_t kHistoryManifestVersion = 3;
+constexpr uint8_t kKeyspacesManifestVersion = 4;
 constexpr size_t kChecksumBytes = 4;
 
 Status DamagedManifest(std::string_view why) {
@@ -108,6 +109,7 @@ Status ValidateManifest(const Manifest& manifest) {
 
 /// The earliest that can hold it, so that earlier releases read what they can.
 uint8_t FormatOf(const Manifest& manifest) {
+  if (manifest.deleted_keyspaces) return kKeyspacesManifestVersion;
   if (manifest.history != 0 || manifest.era != 0) return kHistoryManifestVersion;
   return manifest.etcd_keys.empty() ? kFirstManifestVersion : kEtcdManifestVersion;
 }
@@ -147,7 +149,10 @@ std::string Manifest::HistoryKey() const {
 }
 
 uint32_t Manifest::KeyspacesBelow() const {
-  return std::max(keyspaces_below, (keyspaces.empty() ? 0 : keyspaces.rbegin()->first) + 1);
+  if (deleted_keyspaces) return 1;
+  // A drawn number says nothing about smaller ones. A program before 0.4.0 may have stored one.
+  const auto drawn = keyspaces.lower_bound(kDrawnKeyspaceMin);
+  return std::max(keyspaces_below, (drawn == keyspaces.begin() ? 0 : std::prev(drawn)->first) + 1);
 }
 
 std::set<std::string> Manifest::Needs() const {
@@ -178,8 +183,12 @@ Bytes EncodeManifest(const Manifest& manifest) {
   Put(manifest.outdated, out);
   if (version >= kEtcdManifestVersion) out.Varint(manifest.etcd_keys.size());
   for (const auto& [key, value] : manifest.etcd_keys) out.LengthPrefixed(key).LengthPrefixed(value);
-  if (version == kHistoryManifestVersion) {
+  if (version >= kHistoryManifestVersion) {
     out.Fixed64(manifest.history).Fixed64(manifest.era).Fixed32(manifest.keyspaces_below);
+  }
+  if (manifest.deleted_keyspaces) {
+    out.Varint(manifest.deleted_keyspaces->size());
+    for (const uint32_t id : *manifest.deleted_keyspaces) out.Fixed32(id);
   }
   out.Fixed32(Crc32c(bytes));
   return bytes;
@@ -194,10 +203,10 @@ Result<Manifest> DecodeManifest(ByteView bytes) {
   }
   Decoder in(body.substr(kManifestMagic.size()));
   const uint8_t version = in.Fixed8();
-  if (version < kFirstManifestVersion || version > kHistoryManifestVersion) {
+  if (version < kFirstManifestVersion || version > kKeyspacesManifestVersion) {
     return Status(
         StatusCode::kVersionMismatch,
-        fmt::format("the manifest has format {}, and this release reads 1 to {}", version, kHistoryManifestVersion));
+        fmt::format("the manifest has format {}, and this release reads 1 to {}", version, kKeyspacesManifestVersion));
   }
   Manifest manifest;
   manifest.id = in.LengthPrefixed();
@@ -222,10 +231,14 @@ Result<Manifest> DecodeManifest(ByteView bytes) {
     Bytes key(in.LengthPrefixed());
     manifest.etcd_keys[std::move(key)] = in.LengthPrefixed();
   }
-  if (version == kHistoryManifestVersion) {
+  if (version >= kHistoryManifestVersion) {
     manifest.history = in.Fixed64();
     manifest.era = in.Fixed64();
     manifest.keyspaces_below = in.Fixed32();
+  }
+  if (version >= kKeyspacesManifestVersion) {
+    std::set<uint32_t>& deleted = manifest.deleted_keyspaces.emplace();
+    for (uint64_t left = in.Varint(); left > 0 && in.ok(); --left) deleted.insert(in.Fixed32());
   }
   ORRERY_RETURN_IF_ERROR(in.Finish("the manifest"));
   if (version != FormatOf(manifest)) return DamagedManifest("lacks the fields of its format");

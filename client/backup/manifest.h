@@ -83,9 +83,12 @@ struct Manifest {
   uint64_t saved_ms = 0;
 
   // If `history` or `era` is not zero, the manifest has format 3, which adds these three fields.
-  uint64_t history = 0;          ///< The id of the cluster's timeline, as FindHistory chose it.
-  uint64_t era = 0;              ///< The PD leadership id that forms a Moment with `at`; 0 if unknown.
-  uint32_t keyspaces_below = 0;  ///< No keyspace has had this number or a larger one; 0 if unknown.
+  uint64_t history = 0;  ///< The id of the cluster's timeline, as FindHistory chose it.
+  uint64_t era = 0;      ///< The PD leadership id that forms a Moment with `at`; 0 if unknown.
+  /// Below cluster version 5, every smaller number has been a keyspace's, and no other. 0 if unknown.
+  uint32_t keyspaces_below = 0;
+  /// From cluster version 5 on, the numbers of the deleted keyspaces. If it is set, the manifest has format 4.
+  std::optional<std::set<uint32_t>> deleted_keyspaces;
 
   // These are set only while the backup is unfinished. `segments` then holds those done so far, even empty ones.
   uint64_t cut = 0;
@@ -101,7 +104,7 @@ struct Manifest {
   bool HasSameKeysAs(const Manifest& other) const;
   /// A key that is equal for backups with the same Subject and history. It changes if a keyspace is created again.
   std::string HistoryKey() const;
-  /// A bound on the keyspace numbers. A smaller number without a name in `keyspaces` belongs to a deleted keyspace.
+  /// A bound on the numbers that were counted up. A smaller one has a name in `keyspaces`, or its keyspace was deleted.
   uint32_t KeyspacesBelow() const;
   /// The ids of the other backups whose chunks this one uses.
   std::set<std::string> Needs() const;

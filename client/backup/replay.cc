@@ -182,7 +182,12 @@ Result<std::vector<Chunk>> LoadChain(Runtime& runtime, const History& history, c
     return Status::Ok();
   };
   ORRERY_RETURN_IF_ERROR(ForEachIndex(runtime, chain.size(), options.concurrency, load));
-  manifest.keyspaces_below = manifest.KeyspacesBelow();
+  // A keyspace of the backup that has no name at the moment was deleted in between.
+  if (manifest.deleted_keyspaces) {
+    for (const auto& [id, name] : manifest.keyspaces) manifest.deleted_keyspaces->insert(id);
+  } else {
+    manifest.keyspaces_below = manifest.KeyspacesBelow();
+  }
   for (auto& [index, interval] : last_two) {
     if (interval.to <= manifest.at) manifest.access = std::move(interval.access);
     if (!manifest.IsPartial()) TakeKeyspaces(interval, manifest);

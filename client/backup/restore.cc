@@ -141,6 +141,7 @@ class Restoration {
     if (!options_.only) {
       ORRERY_ASSIGN_OR_RETURN(keyspaces_, KeyspaceMap::ByName(cluster_, repository_, manifest_));
     }
+    ORRERY_RETURN_IF_ERROR(keyspaces_.CheckTargets(cluster_));
     now_ms_ = cluster_.pd() == nullptr ? WallMs(runtime_) : PhysicalMs(fence.commit);
     std::vector<const Segment*> segments;
     uint64_t total_bytes = 0;

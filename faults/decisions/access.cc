@@ -82,8 +82,9 @@ class DrawnPolicy {
   }
   void ToggleTenant() {
     trial_.Note(tenant_ == 0 ? "create the keyspace tenant" : "delete the keyspace tenant");
-    Apply(
-        (tenant_ == 0 ? DecideKeyspace(state_, "tenant") : DecideKeyspaceDeletion(state_, "tenant", tenant_)).value());
+    const uint32_t unused = *UsedKeyspaceNumbers(state_).rbegin() + 1;
+    Apply((tenant_ == 0 ? DecideKeyspace(state_, "tenant", unused) : DecideKeyspaceDeletion(state_, "tenant", tenant_))
+              .value());
     tenant_ = tenant_ == 0 ? LiveKeyspaces(state_).at("tenant") : 0;
   }
   std::string DrawRole() { return random_.Chance(0.5) ? "red" : "blue"; }

@@ -7,6 +7,7 @@
 #include "client/backup/etcd_keys.h"
 #include "client/backup/keyspace_map.h"
 #include "client/keyspace_client.h"
+#include "faults/history/staying_client.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/span_set.h"
 #include "runtime/fiber/scheduler.h"
@@ -18,6 +19,7 @@ namespace {
 constexpr uint64_t kLineageKeys = 12;
 constexpr double kRenewalShare = 0.015;
 constexpr double kEtcdShare = 0.15;
+constexpr double kGuestShare = 0.2;
 /// No run makes so many revisions one by one.
 constexpr int64_t kCountedRevisionsMax = 1'000'000;
 
@@ -41,6 +43,7 @@ void HistoryApplication::Run(ClientHost& host, Random random) {
     const bool is_gone =
         name == HistoryScene::kTenant && (code == StatusCode::kNotFound || code == StatusCode::kInvalidArgument);
     if (is_gone || random.Chance(kRenewalShare)) RenewTenant(host).IgnoreError();
+    if (random.Chance(kGuestShare)) StayingClient::WriteOwner(host, random).IgnoreError();
     if (random.Chance(kEtcdShare)) WriteEtcdKey(host, std::to_string(random.NextU64())).IgnoreError();
   }
 }
@@ -66,6 +69,8 @@ Status HistoryApplication::Write(ClientHost& host, const std::string& name, Rand
   ORRERY_ASSIGN_OR_RETURN(const auto transaction, client.Begin({}, deadline));
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> head, transaction->Get(Bytes(Lineage::kHead), deadline));
   const Lineage::Keys write = scene_.lineage.NextWrite(name, head.value_or(""), random.Below(kLineageKeys));
+  // The cluster may still finish a deletion whose command has failed.
+  if (condemned_.contains(keyspace.id)) scene_.lineage.OnDeleting(HeadIn(write));
   for (const auto& [key, value] : write) ORRERY_RETURN_IF_ERROR(transaction->Put(key, value, deadline));
   ORRERY_ASSIGN_OR_RETURN(const Timestamp commit, transaction->Commit(deadline));
   scene_.lineage.OnCommitted(write, commit);
@@ -79,6 +84,7 @@ Status HistoryApplication::RenewTenant(ClientHost& host) {
     // A read that meets the locks of an earlier write settles that write first.
     ORRERY_ASSIGN_OR_RETURN(const Lineage::Keys keys, Read(host, HistoryScene::kTenant, soon()));
     scene_.lineage.OnDeleting(HeadIn(keys));
+    condemned_.insert(old->id);
     ORRERY_RETURN_IF_ERROR(
         DeleteKeyspace(host.runtime(), host.rpc(), host.pd(), OptionsInKeyspace(host, 0), *old, soon).status());
     ORRERY_PROBE(host.runtime().probes, "faults.history.tenant_deleted");

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <set>
+
 #include "faults/history/history_scene.h"
 
 namespace orrery::faults {
@@ -28,6 +30,7 @@ class HistoryApplication {
 
   HistoryScene& scene_;
   std::map<int64_t, Bytes> revisions_;  ///< The value of the one key of etcd's API.
+  std::set<uint32_t> condemned_;        ///< The numbers of the keyspaces that it has tried to delete.
   bool judges_revisions_ = true;
 };
 

@@ -158,6 +158,11 @@ Status Archivist::RestoreAny(ClientHost& host, Random random, Deadline deadline)
     return restored.code() == StatusCode::kAlreadyExists ? Status::Ok() : restored;
   }));
   ORRERY_PROBE(host.runtime().probes, "faults.history.restored");
+  ORRERY_ASSIGN_OR_RETURN(const auto names_now, BackupClusterOf(host, seconds(60)).Keyspaces());
+  for (const auto& [id, name] : manifest.keyspaces) {
+    const bool is_kept = names_now.contains(id) && names_now.at(id) == name;
+    scene_.Check("tenant", "keyspace " + name, is_kept ? "" : "the restore has not kept its number");
+  }
   ORRERY_ASSIGN_OR_RETURN(Contents contents, ContentsOf(repository, manifest));
   for (const std::string name : {kDefaultKeyspaceName, HistoryScene::kTenant}) {
     ORRERY_ASSIGN_OR_RETURN(const Lineage::Keys keys, HistoryApplication::Read(host, name, deadline));

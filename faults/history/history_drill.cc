@@ -9,6 +9,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/runtime.h"
 #include "sim/machine_keys.h"
+#include "workloads/admin/keyspace_deletions.h"
 
 namespace orrery::faults {
 namespace {
@@ -30,6 +31,7 @@ HistoryDrill::HistoryDrill(SimCluster& first, const ClusterShape& shape, Random 
 void HistoryDrill::SpawnServices(const std::function<void(FiberName, std::function<void(ClientHost&)>)>& spawn) {
   const Random random = random_.Split("services").Split(stores_.size());
   spawn("archivist", [this, random](ClientHost& host) { archivist_.Run(host, random.Split("archivist")); });
+  spawn("staying client", [this](ClientHost& host) { staying_client_.Run(host); });
   for (size_t i = 0; i < feed_copies_.size(); ++i) {
     spawn({"feed copy", i}, [this, random, i](ClientHost& host) { feed_copies_[i].Run(host, random.Split(i)); });
   }
@@ -162,6 +164,7 @@ bool HistoryDrill::CompareAtRest() {
   if (!Pass(HistoryScene::kPatience)) return false;  // The writer's last requests have expired then.
   return Await(services_node_, "comparing", [this](ClientHost& host, Deadline deadline) -> Status {
     backup::Cluster cluster = BackupClusterOf(host, patience_);
+    ORRERY_RETURN_IF_ERROR(AwaitKeyspaceDeletions(host.runtime(), host.pd(), deadline));
     ORRERY_RETURN_IF_ERROR(backup::FindOrCreateKeyspace(cluster, HistoryScene::kTenant).status());
     for (FeedCopy& copy : feed_copies_) {
       ORRERY_ASSIGN_OR_RETURN(const std::string difference, copy.CatchUpAndCompare(host, deadline));

@@ -9,6 +9,7 @@
 #include "faults/history/application.h"
 #include "faults/history/archivist.h"
 #include "faults/history/feed_copy.h"
+#include "faults/history/staying_client.h"
 #include "faults/run/failure.h"
 
 namespace orrery::faults {
@@ -17,7 +18,8 @@ namespace orrery::faults {
 /// order, the cluster is founded anew and restored, its directories are copied and put back, and a store enters and
 /// leaves maintenance. A backup service and two feed consumers keep running throughout, and a tenant's keyspace is
 /// deleted and created again. It reports "history-mixed" if anything that is copied or would be restored is not the
-/// state of one timeline at one point. Call it only between events.
+/// state of one timeline at one point, or if a client that stays up reads another tenant's key. Call it only between
+/// events.
 class HistoryDrill {
  public:
   /// The references outlive the drill, which outlives the world's processes. Requires: a placement driver.
@@ -60,6 +62,7 @@ class HistoryDrill {
   HistoryScene scene_;
   HistoryApplication application_{scene_};
   Archivist archivist_{scene_};
+  StayingClient staying_client_{scene_};
   std::vector<FeedCopy> feed_copies_;
   std::vector<StoreId> stores_;
   NodeId services_node_;

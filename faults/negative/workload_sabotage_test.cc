@@ -137,7 +137,9 @@ TEST_CASE("Sabotage: an acknowledged administrative change has no effect") {
 TEST_CASE("Sabotage: a finalized cluster asks for an upgrade") {
   const auto refused = [](const std::string& workload, OperationKind kind, RpcMethod target) {
     const auto refuse = [target](RpcMethod method, RpcReply& reply) {
-      if (method == target) reply = Status(StatusCode::kVersionMismatch, "this needs cluster version 3");
+      // A deletion first tries the method that only a later release has.
+      if (method == target || method == PdAdminMethod::kBeginKeyspaceDeletion)
+        reply = Status(StatusCode::kVersionMismatch, "this needs cluster version 3");
     };
     return ViolationUnder({.workload = workload, .kinds = {kind}, .operations = 3}, {.reply = refuse});
   };

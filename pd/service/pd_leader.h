@@ -68,6 +68,9 @@ class PdLeader final : public LeadershipListener {
   Term term() const { return leads() ? leadership_->term() : Term(); }
   /// What it believes and does; null while it does not lead. Dies with the next suspension.
   const Coordinator* coordinator() const { return coordinator_ ? &*coordinator_ : nullptr; }
+  /// The applied state, which may be that of a deposed leader; null while it does not lead. Dies with the next
+  /// suspension.
+  const PdState* led_state() const { return leads() ? &state_of_() : nullptr; }
   uint64_t timestamps_given() const { return timestamps_given_; }
 
   // pd_leader_cluster.cc
@@ -115,7 +118,10 @@ class PdLeader final : public LeadershipListener {
   // pd_leader_history.cc
   /// Linearizable, as the next. kTimeout.
   Result<MomentVerdict> JudgeMoment(const Moment& moment, Deadline deadline);
+  /// kInvalidArgument with Feature::kOwnedKeyspaces if a number below the highest one is unused.
   Result<KeyspaceLives> ListKeyspaceLives(Timestamp since) const;
+  /// Linearizable. kVersionMismatch without Feature::kOwnedKeyspaces.
+  Result<KeyspaceHistory> ListKeyspaceHistory(Timestamp since) const;
   /// etcd's next revision follows from the present time. Does nothing without Feature::kHistories. kTimeout.
   Status SkipRevisions(Deadline deadline);
 
@@ -146,9 +152,14 @@ class PdLeader final : public LeadershipListener {
   /// Requires: timestamps have reached `wanted`.
   Status TryRaiseGcSafePoint(Timestamp wanted);
   Result<KeyspaceList> ListKeyspaces() const;
+  /// Errors of DecideKeyspace. KeyspaceKeeper chooses the number.
   Result<KeyspaceList> CreateKeyspace(const KeyspaceOverview& wanted, Deadline deadline);
   /// Only its name: the caller erases the data. Errors of DecideKeyspaceDeletion.
   Result<KeyspaceList> DeleteKeyspace(const KeyspaceOverview& keyspace, Deadline deadline);
+  /// Errors of DecideKeyspaceDeletionBegins. KeyspaceKeeper does the rest.
+  Status BeginKeyspaceDeletion(const KeyspaceOverview& keyspace);
+  /// Linearizable. It leaves the deletions' progress unset.
+  Result<KeyspaceDeletions> ListKeyspaceDeletions() const;
 
   /// What is known of the regions that have a key in [begin, end), by key; empty where this process does not lead.
   std::vector<std::pair<Region, StoreId>> RegionsIn(ByteView begin, ByteView end) const;

@@ -177,4 +177,18 @@ Result<KeyspaceList> PdLeader::DeleteKeyspace(const KeyspaceOverview& keyspace, 
   return ListKeyspaces();
 }
 
+Status PdLeader::BeginKeyspaceDeletion(const KeyspaceOverview& keyspace) {
+  return Decide([&](const PdState& state) { return DecideKeyspaceDeletionBegins(state, keyspace.name, keyspace.id); });
+}
+
+Result<KeyspaceDeletions> PdLeader::ListKeyspaceDeletions() const {
+  if (!leads()) return NotLeading();
+  KeyspaceDeletions list;
+  for (const auto& [id, name] : KeyspacesBeingDeleted(state_of_())) {
+    list.deletions.push_back({.keyspace = {.name = name, .id = id}});
+  }
+  ORRERY_RETURN_IF_ERROR(ConfirmLeadership());
+  return list;
+}
+
 }  // namespace orrery

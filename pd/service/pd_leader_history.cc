@@ -48,8 +48,27 @@ Status PdLeader::SkipRevisions(Deadline deadline) {
 Result<KeyspaceLives> PdLeader::ListKeyspaceLives(Timestamp since) const {
   if (!leads()) return NotLeading();
   KeyspaceLives lives = KeyspaceLivesSince(state_of_(), since);
+  // Whoever still asks this takes every unlisted number below the highest one for that of a deleted keyspace.
+  const bool misleads = Has(state_of_().version(), Feature::kOwnedKeyspaces) &&
+                        UsedKeyspaceNumbers(state_of_()).size() < lives.numbers_below;
   ORRERY_RETURN_IF_ERROR(ConfirmLeadership());
-  return lives;
+  if (!misleads) return lives;
+  return Status(StatusCode::kInvalidArgument,
+                "this cluster draws the numbers of its keyspaces at random, so backups by release 0.4.0 could lose "
+                "rows: use the program of the cluster's release");
+}
+
+Result<KeyspaceHistory> PdLeader::ListKeyspaceHistory(Timestamp since) const {
+  if (!leads()) return NotLeading();
+  const PdState& state = state_of_();
+  const bool is_owned = Has(state.version(), Feature::kOwnedKeyspaces);
+  KeyspaceHistory history{.lives = KeyspaceLivesSince(state, since).lives, .deleted = {}};
+  for (const uint32_t id : UsedKeyspaceNumbers(state)) {
+    if (IsKeyspaceDeleted(state, id)) history.deleted.push_back(id);
+  }
+  ORRERY_RETURN_IF_ERROR(ConfirmLeadership());
+  if (is_owned) return history;
+  return Status(StatusCode::kVersionMismatch, "the history of keyspaces needs cluster version 5");
 }
 
 }  // namespace orrery

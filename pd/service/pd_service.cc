@@ -8,6 +8,7 @@
 #include "api/proto/accesspb.pb.h"
 #include "client/pd_client.h"
 #include "pd/service/etcd_leader.h"
+#include "pd/service/keyspace_keeper.h"
 #include "raft/region/error_reply.h"
 #include "runtime/fiber/future.h"
 
@@ -250,7 +251,7 @@ void PdService::RegisterAdministration(RpcServer& server) {
             [this](const RpcContext&, Unit) { return leader_.ListKeyspaces(); });
   Add<KeyspaceOverview>(server, PdAdminMethod::kCreateKeyspace, refused,
                         [this](const RpcContext& context, const KeyspaceOverview& wanted) {
-                          return leader_.CreateKeyspace(wanted, context.deadline);
+                          return keyspaces_.Create(wanted, context.deadline);
                         });
   Add<KeyspaceOverview>(server, PdAdminMethod::kDeleteKeyspace, refused,
                         [this](const RpcContext& context, const KeyspaceOverview& keyspace) {
@@ -263,6 +264,13 @@ void PdService::RegisterAdministration(RpcServer& server) {
                 [this](const RpcContext&, uint64_t since) { return leader_.ListKeyspaceLives(Timestamp(since)); });
   Add<Unit>(server, PdAdminMethod::kSkipRevisions, refused,
             [this](const RpcContext& context, Unit) { return leader_.SkipRevisions(context.deadline); });
+  Add<uint64_t>(server, PdAdminMethod::kKeyspaceHistory, refused,
+                [this](const RpcContext&, uint64_t since) { return leader_.ListKeyspaceHistory(Timestamp(since)); });
+  Add<KeyspaceOverview>(
+      server, PdAdminMethod::kBeginKeyspaceDeletion, refused,
+      [this](const RpcContext&, const KeyspaceOverview& keyspace) { return keyspaces_.BeginDeletion(keyspace); });
+  Add<Unit>(server, PdAdminMethod::kKeyspaceDeletions, refused,
+            [this](const RpcContext&, Unit) { return keyspaces_.ListDeletions(); });
 }
 
 }  // namespace orrery

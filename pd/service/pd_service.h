@@ -6,6 +6,7 @@
 namespace orrery {
 
 class EtcdLeader;
+class KeyspaceKeeper;
 class PdClient;
 class Store;
 
@@ -14,8 +15,8 @@ class Store;
 class PdService {
  public:
   /// `pd` is asked whom it believes to lead where this process holds no replica.
-  PdService(PdLeader& leader, EtcdLeader& etcd, Store& store, const PdClient& pd)
-      : leader_(leader), etcd_(etcd), store_(store), pd_(pd) {}
+  PdService(PdLeader& leader, EtcdLeader& etcd, KeyspaceKeeper& keyspaces, Store& store, const PdClient& pd)
+      : leader_(leader), etcd_(etcd), keyspaces_(keyspaces), store_(store), pd_(pd) {}
 
   void RegisterAt(RpcServer& server);
   /// Those of ClusterMethod and AccessMethod, which cluster version 1 does not require.
@@ -27,6 +28,7 @@ class PdService {
 
   PdLeader& leader_;
   EtcdLeader& etcd_;
+  KeyspaceKeeper& keyspaces_;
   Store& store_;
   const PdClient& pd_;
 };

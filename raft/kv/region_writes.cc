@@ -63,7 +63,7 @@ void RegionWrites::Submit(Request request, const Stored* stored) {
   if (request.refused) return ProposeRefusal(std::move(request));
   for (const RowChange& row : request.rows) {
     if (Status closed = CheckOpen(row.key); !closed.ok()) return request.done(std::move(closed));
-    if (const Fences* const fences = leadership_.fences(); fences != nullptr && row.value) {
+    if (const Fences* const fences = leadership_.fences(); fences != nullptr && (row.value || request.compares)) {
       if (Status deleted = fences->CheckKeyspace(row.key); !deleted.ok()) return request.done(std::move(deleted));
     }
   }

@@ -29,6 +29,13 @@ class RegionSnapshot {
   Status CheckOpen(ByteView begin, ByteView end, uint64_t except_job = 0) const {
     return fences_ ? fences_->CheckOpen(begin, end, except_job) : Status::Ok();
   }
+  /// As Fences::CheckKeyspace. Whoever answers a client with what a keyspace holds asks this, too.
+  Status CheckKeyspace(ByteView row_key) const { return fences_ ? fences_->CheckKeyspace(row_key) : Status::Ok(); }
+  /// Both checks for one row.
+  Status CheckReadable(ByteView row_key) const {
+    ORRERY_RETURN_IF_ERROR(CheckKeyspace(row_key));
+    return CheckOpen(row_key);
+  }
 
   /// The row, or nullopt if there is none. Requires: the region holds `row_key`. Suspends when it is not in memory.
   Result<std::optional<Bytes>> Get(ColumnFamily family, ByteView row_key) const;

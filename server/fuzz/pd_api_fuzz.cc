@@ -29,7 +29,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace orrery;
   const ByteView bytes(reinterpret_cast<const char*>(data), size);
   FuzzAll<StoreReport, RegionReport, std::optional<Instruction>, StoreOrders, PdOverview, RegionWish, uint64_t,
-          OperatorList, Sentences, StoreDetail, GcOverview, ServiceOrder, KeyspaceOverview, KeyspaceList>(bytes);
+          OperatorList, Sentences, StoreDetail, GcOverview, ServiceOrder, KeyspaceOverview, KeyspaceList,
+          KeyspaceDeletions>(bytes);
   std::ignore = DecodePd<Registration>(bytes).ok();
   std::ignore = DecodePd<TakeRequest>(bytes).ok();
   const Result<KnownCluster> known = DecodeKnownCluster(bytes);

@@ -60,6 +60,20 @@ void CheckGcBlockers(const ClusterFindings& findings, std::vector<Problem>& prob
                       "`ctl gc list` names the cause; see docs/operate/garbage-collection.md"});
 }
 
+void CheckKeyspaceDeletions(const ClusterFindings& findings, std::vector<Problem>& problems) {
+  for (const KeyspaceDeletion& deletion : findings.keyspaces.deletions) {
+    const std::string name = Printable(deletion.keyspace.name);
+    if (deletion.is_stalled == 0) {
+      problems.push_back({Severity::kNotice, "keyspace_deletion", "keyspace " + name + " is being deleted",
+                          "wait: the cluster finishes the deletion by itself"});
+      continue;
+    }
+    problems.push_back({Severity::kWarning, "keyspace_deletion",
+                        "the deletion of keyspace " + name + " makes no progress",
+                        "it goes on by itself once all of its regions have a leader and no restore keeps them closed"});
+  }
+}
+
 }  // namespace
 
 std::vector<Problem> DiagnoseUnfinishedWork(const ClusterFindings& findings) {
@@ -67,6 +81,7 @@ std::vector<Problem> DiagnoseUnfinishedWork(const ClusterFindings& findings) {
   CheckFences(findings, problems);
   if (findings.gc) CheckHolds(*findings.gc, problems);
   CheckGcBlockers(findings, problems);
+  CheckKeyspaceDeletions(findings, problems);
   return problems;
 }
 

@@ -71,6 +71,7 @@ void ClusterSurvey::Run() {
   if (findings_.has_pd) {
     findings_.pd_reached = AskPd();
     QueryGarbageCollection();
+    QueryKeyspaceDeletions();
   } else if (parts_.store != nullptr) {
     ReadOwnReplica();
   }
@@ -111,6 +112,14 @@ void ClusterSurvey::QueryGarbageCollection() {
   // The leader may run a release that lacks this method.
   Result<Sentences> blockers = parts_.pd->Call<Sentences>(TxnDriverMethod::kGcBlockers, Bytes(), deadline);
   if (blockers.ok()) findings_.gc_blockers = std::move(blockers->sentences);
+}
+
+void ClusterSurvey::QueryKeyspaceDeletions() {
+  findings_.keyspaces = {};
+  if (!findings_.pd_reached.ok()) return;
+  // The leader may run a release that lacks this method.
+  auto deletions = parts_.pd->Call<KeyspaceDeletions>(PdAdminMethod::kKeyspaceDeletions, Bytes(), RequestDeadline());
+  if (deletions.ok()) findings_.keyspaces = *std::move(deletions);
 }
 
 void ClusterSurvey::ReadOwnReplica() {

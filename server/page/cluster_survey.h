@@ -53,6 +53,7 @@ struct ClusterFindings {
   std::set<StoreId> removed;             ///< Stores that have left the cluster for good.
   std::optional<GcOverview> gc;          ///< Nullopt if the placement driver did not say.
   std::vector<std::string> gc_blockers;  ///< As TxnDriverMethod::kGcBlockers. They may quote keys.
+  KeyspaceDeletions keyspaces;           ///< The unfinished deletions, if the placement driver said.
   std::vector<ListedStore> listed;       ///< Left to a caller that has the cluster file.
 
   /// Null if it was not asked.
@@ -77,7 +78,8 @@ class ClusterSurvey {
     const Store* store;  ///< Null in a client.
     RpcClient& rpc;
     PdClient* pd = nullptr;  ///< Null in a cluster without a placement driver.
-    /// For each step: operators, regions, garbage collection, stores, and voters that only the stores have named.
+    /// For each step: operators, regions, garbage collection, keyspaces, stores, and voters that only the stores have
+    /// named.
     Duration patience = kPatience;
   };
 
@@ -94,6 +96,7 @@ class ClusterSurvey {
  private:
   Status AskPd();
   void QueryGarbageCollection();
+  void QueryKeyspaceDeletions();
   void ReadOwnReplica();
   std::vector<StoreFindings> KnownStores() const;
   void QueryStores();

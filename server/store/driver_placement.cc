@@ -41,7 +41,9 @@ std::optional<DriverHint> FindDriver(Runtime& runtime, const StoreConfig& config
 DriverPlacement::DriverPlacement(const Parts& parts)
     : parts_(parts),
       pd_(parts.runtime, parts.rpc, parts.hint.members),
-      service_(parts.leader, parts.etcd, parts.store, pd_) {
+      keyspaces_(
+          {.runtime = parts.runtime, .leader = parts.leader, .rpc = parts.rpc, .self = parts.store.parts().self.store}),
+      service_(parts.leader, parts.etcd, keyspaces_, parts.store, pd_) {
   pd_.Learn(parts.hint.known.drivers);
 }
 
@@ -52,6 +54,7 @@ void DriverPlacement::RegisterAt(RpcServer& server) {
 }
 
 void DriverPlacement::Start() {
+  keyspaces_.Start();
   if (const PlacementConfig& placement = parts_.config.placement; placement.plans) {
     members_.emplace(PdMemberKeeper::Parts{.runtime = parts_.runtime,
                                            .store = parts_.store,

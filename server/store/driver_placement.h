@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "client/pd_client.h"
+#include "pd/service/keyspace_keeper.h"
 #include "pd/service/pd_service.h"
 #include "runtime/fiber/task.h"
 #include "runtime/rpc/rpc_client.h"
@@ -66,6 +67,7 @@ class DriverPlacement {
 
   Parts parts_;
   PdClient pd_;
+  KeyspaceKeeper keyspaces_;
   PdService service_;
   std::optional<MergeDriver> merges_;
   std::optional<StoreAgent> agent_;

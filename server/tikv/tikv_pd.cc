@@ -281,10 +281,12 @@ Status TikvPd::GetClusterConfig(const pdpb::GetClusterConfigRequest&, pdpb::GetC
 Status TikvPd::LoadKeyspace(const keyspacepb::LoadKeyspaceRequest& request,
                             keyspacepb::LoadKeyspaceResponse& response) {
   ORRERY_ASSIGN_OR_RETURN(const KeyspaceList known, parts_.leader.ListKeyspaces());
+  ORRERY_ASSIGN_OR_RETURN(const KeyspaceDeletions deletions, parts_.leader.ListKeyspaceDeletions());
   for (const KeyspaceOverview& keyspace : known.keyspaces) {
     if (keyspace.name != request.name()) continue;
     response.mutable_keyspace()->set_name(keyspace.name);
     response.mutable_keyspace()->set_id(keyspace.id);
+    if (deletions.Find(keyspace.id) != nullptr) response.mutable_keyspace()->set_state(keyspacepb::DISABLED);
     return Status::Ok();
   }
   response.mutable_header()->mutable_error()->set_type(pdpb::ErrorType::ENTRY_NOT_FOUND);

@@ -33,7 +33,7 @@ orrery_test(orrery_cluster_backup_test SOURCES backup_test.cc LIBRARIES ${librar
 orrery_test(orrery_pd_cluster_test
   SOURCES tikv/etcd_cluster_test.cc tikv/pd_deposed_leader_test.cc tikv/pd_methods_test.cc tikv/raw_families_test.cc
     tikv/version_gate_test.cc pd_scale_test.cc caught_up_test.cc pd_members_test.cc
-    settings_test.cc
+    keyspaces_test.cc settings_test.cc
   LIBRARIES orrery_sim_interpose orrery_sim_rocks_hooks orrery_cluster_fixture)
 orrery_program(orrery_large_cluster COMMAND
   SOURCES large_cluster_main.cc

@@ -118,7 +118,8 @@ TEST_CASE("Access: every native method, with no, wrong and right credentials") {
       CHECK(IsAccessDenied(anonymous));
       CHECK(is_refused("unknown"));
       CHECK(is_refused("app") ==
-            !IsAmong(name, "Echo Regions Identify Members Status Timestamps Ids Keyspaces JudgeMoment"));
+            !IsAmong(name,
+                     "Echo Regions Identify Members Status Timestamps Ids Keyspaces KeyspaceDeletions JudgeMoment"));
       CHECK(is_refused("root") == for_stores);
     }
     // Echo is not in that table, and "redis: tell" and "redis: forward" are served only with a Redis address.

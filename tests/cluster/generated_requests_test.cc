@@ -40,6 +40,7 @@ std::map<RpcMethod, std::string> UngeneratedMethods() {
       {PdAdminMethod::kGcSafePoint, changes_cluster + "the workload safe-points sends it"},
       {PdAdminMethod::kCreateKeyspace, changes_cluster + "the workload metadata sends it"},
       {PdAdminMethod::kDeleteKeyspace, changes_cluster + "the workload metadata sends it"},
+      {PdAdminMethod::kBeginKeyspaceDeletion, changes_cluster + "the workload metadata sends it"},
       {PdAdminMethod::kSkipRevisions, changes_cluster + "the workload etcd sends it"},
       {PdAdminMethod::kAdvanceTime, "it breaks the invariant of the cluster's time on purpose: time_test.cc sends it"},
       {TrafficMethod::kLimit, changes_cluster + "the workload key-limits sends it"},

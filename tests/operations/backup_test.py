@@ -49,13 +49,17 @@ class RoundTrip(BackupCase):
 
         target = self.cluster_of(1)
         target.run("ctl", "keyspace", "create", "second")
-        target.run("restore", self.location)
+        restored = capture([ORRERY, "restore", self.location, "-c", target.config], 240)
+        self.assertEqual(restored.exit_code, 0, restored.errors)
+        self.assertIn("own settings and requirements apply; `ctl config show`", restored.errors)
         self.assertEqual(self.dump(target), self.dump(source))
         self.assertGreater(int(target.run("kv", "ttl", "session").split()[0]), 4000)
         self.assertEqual(target.redis(1, REDIS_READS), source.redis(1, REDIS_READS))
         self.assertEqual(target.redis(1, ["HSET hash c 3", "HLEN hash"]), [1, 2])
-        names = [one["keyspace"] for one in json.loads(target.run("ctl", "keyspace", "list", "-o", "json"))]
-        self.assertEqual(names, ["DEFAULT", "second", "first"])
+        before, after = ({one["keyspace"]: one["number"] for one in json.loads(each.run("ctl", "keyspace", "list", "-o", "json"))}
+                         for each in (source, target))
+        self.assertCountEqual(after, ["DEFAULT", "second", "first"])
+        self.assertEqual(after["first"], before["first"])
         self.refused(target, REFUSED, "the target is not empty", "restore", self.location)
 
         # Through another keyspace of the live cluster, and from there into a default one.

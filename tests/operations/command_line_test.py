@@ -101,7 +101,8 @@ class CommandLine(ClusterCase):
             subprocess.run([ORRERY, "kv", "shell", "--config", cluster.config, "--keyspace", name],
                            input=f"begin\nput t {name}\nput u {name}\ncommit\n", text=True, check=True,
                            capture_output=True, timeout=120)
-        self.assertEqual([row["keyspace"] for row in cluster.ctl("keyspace", "delete", "b")], ["DEFAULT", "a", "c"])
+        used = [row["number"] for row in cluster.ctl("keyspace", "list")]
+        self.assertCountEqual([row["keyspace"] for row in cluster.ctl("keyspace", "delete", "b")], ["DEFAULT", "a", "c"])
         for name in ("DEFAULT", "a", "c"):
             self.assertEqual(self.orrery("kv", "get", "k", "--keyspace", name).strip(), name)
             self.assertIn("3001 pairs", self.orrery("kv", "checksum", "--keyspace", name))
@@ -111,11 +112,13 @@ class CommandLine(ClusterCase):
             done = capture([ORRERY, *words, "--config", cluster.config])
             self.assertEqual(done.exit_code, 1)
             self.assertIn(cause, done.errors)
-        self.assertEqual(cluster.ctl("keyspace", "create", "b")[-1], {"keyspace": "b", "number": 4})
+        present = {row["keyspace"]: row for row in cluster.ctl("keyspace", "create", "b")}
+        self.assertNotIn(present["b"]["number"], used)
+        self.assertEqual(present["b"]["state"], "active")
         cluster.stop(1, kill=False)
         listed = must([ORRERY, "inspect", cluster.data(1), "keyspaces", "-o", "json"], "inspect")
         numbers = [row["number"] for row in json.loads(listed)]
-        self.assertEqual(numbers, [0, 1, 3, 4])
+        self.assertEqual(numbers, sorted(row["number"] for row in present.values()))
 
     def test_an_import_that_cannot_fit_is_refused_before_it_writes(self):
         cluster = self.found("[storage]\nreserve_bytes = 1000000\n", count=1, launcher=FaultyCluster)

@@ -11,9 +11,11 @@
 #include "client/kv_client.h"
 #include "client/pd_client.h"
 #include "client/transaction.h"
+#include "client/txn/region_caller.h"
 #include "runtime/base/probe.h"
 #include "runtime/runtime.h"
 #include "workloads/access/open_streams.h"
+#include "workloads/admin/keyspace_deletions.h"
 #include "workloads/admin/pd_gateway.h"
 #include "workloads/admin/topology_checks.h"
 
@@ -25,6 +27,33 @@ constexpr OperationKind kMetadataMix[] = {OperationKind::kInspect, OperationKind
                                           OperationKind::kDelete};
 constexpr std::string_view kScratchPrefix = "scratch-";
 constexpr size_t kKeyspaceNameBytesMax = 64;
+constexpr double kAbandonedShare = 0.3;
+
+/// Every read and write of a keyspace that is marked as deleted must fail. Suspends.
+Status CheckRefusesAll(WorkloadClient& client, const ClientOptions& options, const Bytes& key, Deadline deadline) {
+  const auto require_failed = [](const Status& status, const std::string& what) {
+    return status.ok() ? Status(StatusCode::kCorruption, "a deleted keyspace serves " + what) : Status::Ok();
+  };
+  KvClient kv(client.runtime, *client.rpc, options);
+  const Status read = kv.Get(key, deadline).status();
+  ORRERY_RETURN_IF_ERROR(require_failed(read, "a raw read"));
+  if (read.code() == StatusCode::kInvalidArgument) ORRERY_PROBE(client.runtime.probes, "workload.metadata.late_read");
+  const Status late = kv.Put(key, "late", deadline);
+  ORRERY_RETURN_IF_ERROR(require_failed(late, "a raw write"));
+  if (late.code() == StatusCode::kInvalidArgument) ORRERY_PROBE(client.runtime.probes, "workload.metadata.late_write");
+  TransactionClient transactions(client.runtime, *client.rpc, *client.pd, options);
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, transactions.Now(deadline));
+  ORRERY_RETURN_IF_ERROR(require_failed(transactions.At(now).Get(key, deadline).status(), "a transactional read"));
+  ORRERY_ASSIGN_OR_RETURN(const auto transaction, transactions.Begin({}, deadline));
+  ORRERY_RETURN_IF_ERROR(transaction->Put(key, "late", deadline));
+  return require_failed(transaction->Commit(deadline).status(), "a transaction");
+}
+
+/// Reads below the clients' interface, which refuses a deleted keyspace. Suspends.
+Result<bool> HasRawRows(WorkloadClient& client, const ClientOptions& options, Deadline deadline) {
+  RegionCaller regions(client.runtime, *client.rpc, options);
+  return HoldsRows(regions, RowsOfKeyspace(KeyMode::kRaw, options.keyspace), deadline);
+}
 
 }  // namespace
 
@@ -148,6 +177,7 @@ Status MetadataWorkload::FillAndDeleteKeyspace(Step& step) {
   ORRERY_RETURN_IF_ERROR(keyspace.status());
   ORRERY_RETURN_IF_ERROR(OnKeyspace(name, keyspace->id));
   ORRERY_RETURN_IF_ERROR(Require(!deleted.contains(keyspace->id), "the number of a deleted keyspace is in use again"));
+  if (keyspace->id >= kDrawnKeyspaceMin) ORRERY_PROBE(client.runtime.probes, "workload.metadata.number_drawn");
   const ClientOptions options{.stores = client.kv.router().stores(), .keyspace = {keyspace->id}};
   KvClient kv(client.runtime, *client.rpc, options);
   const Bytes key = std::to_string(step.draw.NextU64());
@@ -158,6 +188,10 @@ Status MetadataWorkload::FillAndDeleteKeyspace(Step& step) {
   if (!may_be_closed || filled.code() != StatusCode::kInvalidArgument) ORRERY_RETURN_IF_ERROR(filled);
   ORRERY_ASSIGN_OR_RETURN(const Moment before, CheckMoment(*client.pd, {}, step.deadline));
   deleting_[client.index] = keyspace->id;
+  if (step.draw.Split("abandon").Chance(kAbandonedShare)) {
+    const Status abandoned = AbandonDeletion(step, *keyspace);
+    if (abandoned.code() != StatusCode::kVersionMismatch) return abandoned;
+  }
   const Result<KeyspaceList> left =
       DeleteKeyspace(client.runtime, *client.rpc, *client.pd, options, *keyspace, [&] { return step.deadline; });
   if (!left.ok()) return left.status();
@@ -165,16 +199,27 @@ Status MetadataWorkload::FillAndDeleteKeyspace(Step& step) {
   deleted_.insert(keyspace->id);
   ORRERY_PROBE(client.runtime.probes, "workload.metadata.keyspace_deleted");
   ORRERY_RETURN_IF_ERROR(Require(std::ranges::count(left->keyspaces, *keyspace) == 0, "a deleted keyspace is listed"));
-  ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> value, kv.Get(key, step.deadline));
-  ORRERY_RETURN_IF_ERROR(Require(!value, "a key of the deleted keyspace " + name + " is left"));
-  if (before.era == 0) return Status::Ok();  // Without Feature::kHistories, clients must be stopped first.
-  const Status late = kv.Put(key, "late", step.deadline);
-  ORRERY_RETURN_IF_ERROR(Require(!late.ok(), "a deleted keyspace takes a raw write"));
-  if (late.code() == StatusCode::kInvalidArgument) ORRERY_PROBE(client.runtime.probes, "workload.metadata.late_write");
-  TransactionClient transactions(client.runtime, *client.rpc, *client.pd, options);
-  ORRERY_ASSIGN_OR_RETURN(const auto transaction, transactions.Begin({}, step.deadline));
-  ORRERY_RETURN_IF_ERROR(transaction->Put(key, "late", step.deadline));
-  return Require(!transaction->Commit(step.deadline).ok(), "a deleted keyspace takes a transaction");
+  if (before.era == 0) {  // Without Feature::kHistories, clients must be stopped first.
+    const Result<std::optional<Bytes>> value = kv.Get(key, step.deadline);
+    if (value.code() == StatusCode::kInvalidArgument) return Status::Ok();  // The cluster was finalized meanwhile.
+    ORRERY_RETURN_IF_ERROR(value.status());
+    return Require(!*value, "a key of the deleted keyspace " + name + " is left");
+  }
+  ORRERY_ASSIGN_OR_RETURN(const bool has_rows, HasRawRows(client, options, step.deadline));
+  ORRERY_RETURN_IF_ERROR(Require(!has_rows, "a key of the deleted keyspace " + name + " is left"));
+  return CheckRefusesAll(client, options, key, step.deadline);
+}
+
+/// Acts like a command that is killed once the deletion is recorded.
+Status MetadataWorkload::AbandonDeletion(Step& step, const KeyspaceOverview& keyspace) {
+  PdClient& pd = *step.client.pd;
+  ORRERY_RETURN_IF_ERROR(pd.Ask(PdAdminMethod::kBeginKeyspaceDeletion, EncodePd(keyspace), step.deadline).status());
+  abandoned_.insert(keyspace.id);
+  ORRERY_PROBE(step.client.runtime.probes, "workload.metadata.deletion_abandoned");
+  ORRERY_ASSIGN_OR_RETURN(const KeyspaceDeletions unfinished, ListKeyspaceDeletions(pd, step.deadline));
+  if (unfinished.Find(keyspace.id) != nullptr) return Status::Ok();
+  deleted_.insert(keyspace.id);
+  return ListKeyspaces(step);
 }
 
 Status MetadataWorkload::ListKeyspaces(Step& step) {
@@ -199,6 +244,14 @@ Status MetadataWorkload::LoadKeyspace(Step& step) {
 }
 
 Status MetadataWorkload::CheckFinalState(Step& step) {
+  ORRERY_RETURN_IF_ERROR(AwaitKeyspaceDeletions(step.client.runtime, *step.client.pd, step.deadline));
+  deleted_.insert(abandoned_.begin(), abandoned_.end());
+  for (const uint32_t id : std::set(abandoned_)) {
+    const ClientOptions options{.stores = step.client.kv.router().stores(), .keyspace = {id}};
+    ORRERY_ASSIGN_OR_RETURN(const bool has_rows, HasRawRows(step.client, options, step.deadline));
+    ORRERY_RETURN_IF_ERROR(
+        Require(!has_rows, fmt::format("the cluster has left a key of the deleted keyspace {}", id)));
+  }
   ORRERY_RETURN_IF_ERROR(ListKeyspaces(step));
   for (const auto& [id, region] : step.cluster.regions()) ids_.OnIds(id.value(), 1);
   ORRERY_RETURN_IF_ERROR(AllocateIds(step));  // Also reports a region that got one of the workload's ids.

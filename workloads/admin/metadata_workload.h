@@ -17,8 +17,8 @@ class MetadataWorkload final : public AdminWorkload {
  public:
   static constexpr std::string_view kName = "metadata";
   static constexpr std::string_view kLaw =
-      "members, stores and labels are the cluster's; ids are unique; keyspaces stay until deleted; replicas spread "
-      "over zones";
+      "members, stores and labels are the cluster's; ids are unique; keyspaces stay until deleted, and deletions end; "
+      "replicas spread over zones";
 
   explicit MetadataWorkload(const WorkloadOptions& options);
 
@@ -46,6 +46,7 @@ class MetadataWorkload final : public AdminWorkload {
   Status CreateKeyspace(Step& step);
   static Status SendInvalidName(Step& step);
   Status FillAndDeleteKeyspace(Step& step);
+  Status AbandonDeletion(Step& step, const KeyspaceOverview& keyspace);
   Status ListKeyspaces(Step& step);
   Status LoadKeyspace(Step& step);
 
@@ -53,6 +54,7 @@ class MetadataWorkload final : public AdminWorkload {
   Keyspaces keyspaces_;                ///< Without those that are made to be deleted.
   std::set<std::string> unrequested_;  ///< The workload's names that nobody has tried to create yet.
   std::set<uint32_t> deleted_;
+  std::set<uint32_t> abandoned_;  ///< The keyspaces whose deletion was recorded and left to the cluster.
   std::set<StoreId> registered_;
   std::map<uint32_t, uint32_t> deleting_;  ///< By client: the keyspace whose deletion has begun without an end.
 };

@@ -23,7 +23,8 @@ namespace orrery {
 namespace {
 
 /// Far from those that tenants and other workloads get.
-constexpr uint32_t kFirstTargetKeyspace = 0x700000;
+/// The placement driver neither counts up to these numbers nor draws them.
+constexpr uint32_t kFirstTargetKeyspace = kDrawnKeyspaceMin / 2;
 constexpr double kInterruptShare = 0.35;
 constexpr double kAbortShare = 0.3;
 /// Short, so that interrupted backups also find their state gone.

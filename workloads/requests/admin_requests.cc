@@ -178,6 +178,9 @@ constexpr AdminMethod kAdminMethods[] = {
     {PdAdminMethod::kJudgeMoment, kToDriver, MomentArgument, IsDriverAnswer<MomentVerdict>},
     {PdAdminMethod::kKeyspaceLives, kToDriver,
      [](AdminDraw& draw) { return EncodePd(draw.AnyId(draw.random.NextU64())); }, IsDriverAnswer<KeyspaceLives>},
+    {PdAdminMethod::kKeyspaceHistory, kToDriver,
+     [](AdminDraw& draw) { return EncodePd(draw.AnyId(draw.random.NextU64())); }, IsDriverAnswer<KeyspaceHistory>},
+    {PdAdminMethod::kKeyspaceDeletions, kToDriver, NoArguments, IsDriverAnswer<KeyspaceDeletions>},
     {TxnDriverMethod::kGcBlockers, kToDriver, NoArguments, IsDriverAnswer<Sentences>},
 };
 

@@ -6,6 +6,7 @@
 #include "api/etcd_version.h"
 #include "api/keys/keys.h"
 #include "pd/etcd/etcd_command.h"
+#include "pd/keyspaces.h"
 #include "raft/region/peer_id.h"
 #include "runtime/base/assert.h"
 
@@ -94,14 +95,13 @@ void PutStores(std::span<const Survey> surveys, const PdState& state, Plan& plan
   }
 }
 
-/// A new keyspace gets the number after the highest recorded one, and must not find rows there.
+/// Rows under a number that PD does not know may be those of a keyspace whose record was lost.
 void PutKeyspaces(std::span<const Survey> surveys, const PdState& state, Plan& plan) {
-  uint32_t highest = 0;
-  for (const auto& [name, id] : state.keyspaces()) highest = std::max(highest, id);
+  const std::set<uint32_t> used = UsedKeyspaceNumbers(state);
   std::set<uint32_t> unnamed;
   for (const Survey& survey : surveys) {
     for (const uint32_t id : survey.keyspaces) {
-      if (id > highest && id < kKeyspaceMax) unnamed.insert(id);
+      if (!used.contains(id) && id < kKeyspaceMax) unnamed.insert(id);
     }
   }
   plan.unnamed_keyspaces.assign(unnamed.begin(), unnamed.end());

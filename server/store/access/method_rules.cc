@@ -166,6 +166,7 @@ constexpr RpcRuleRow kRpcChecks[] = {
     {PdAdminMethod::kAdvanceTime, Audited(AuditNumber)},
     {PdAdminMethod::kDeleteKeyspace, Audited(AuditKeyspace)},
     {PdAdminMethod::kSkipRevisions, Audited(AuditNoArguments)},
+    {PdAdminMethod::kBeginKeyspaceDeletion, Audited(AuditKeyspace)},
     {TrafficMethod::kLimit, Audited(AuditKeyLimit)},
     {ClusterMethod::kPrepareVersion, Audited(AuditMessage<clusterpb::PrepareVersionRequest>)},
     {ClusterMethod::kFinalizeVersion, Audited(AuditMessage<clusterpb::FinalizeVersionRequest>)},

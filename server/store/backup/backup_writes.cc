@@ -144,7 +144,7 @@ Status BackupService::Ingest(const backuppb::IngestRequest& request, Deadline de
 Status BackupService::FindOccupied(const backuppb::FencedStepRequest& request, Deadline deadline,
                                    backuppb::FencedStepResponse& response) {
   ORRERY_ASSIGN_OR_RETURN(const RawPin state, ReadPresent(request.context(), deadline));
-  ORRERY_RETURN_IF_ERROR(FenceOf(state.snapshot, request.job()).status());
+  if (request.job() != 0) ORRERY_RETURN_IF_ERROR(FenceOf(state.snapshot, request.job()).status());
   ORRERY_ASSIGN_OR_RETURN(const KeySpan range, Clip(state.snapshot.region(), request.begin(), request.end()));
   ORRERY_ASSIGN_OR_RETURN(Occupancy found, IsRaw(range.begin) ? FindRawRow(state.snapshot, range, state.now_ms)
                                                               : FindVersionOrLock(state.snapshot, range));

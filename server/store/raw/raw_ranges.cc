@@ -216,7 +216,7 @@ Status RawService::DeleteRange(const CallContext& call, const kvrpcpb::RawDelete
       rows.clear();
       next_row.clear();
       ORRERY_RETURN_IF_ERROR(CheckRange(view.region(), range));
-      return view.Walk(range.begin, range.end, false, [&](ByteView row_key, ByteView) {
+      return view.WalkAnyKeyspace(range.begin, range.end, false, [&](ByteView row_key, ByteView) {
         if (!keys.Holds(row_key)) return true;
         if (rows.size() >= kDeletedRowsMax) next_row = row_key;
         if (next_row.empty()) rows.push_back(RowChange{.key = Bytes(row_key), .value = std::nullopt});

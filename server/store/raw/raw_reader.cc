@@ -94,7 +94,7 @@ Result<std::optional<ByteView>> RawView::Present(ByteView row_key, ByteView stor
 }
 
 Result<std::optional<Bytes>> RawView::Get(ByteView row_key) {
-  ORRERY_RETURN_IF_ERROR(state_.snapshot.CheckOpen(row_key));
+  ORRERY_RETURN_IF_ERROR(state_.snapshot.CheckReadable(row_key));
   const Result<std::optional<Bytes>> stored = state_.snapshot.Get(ColumnFamily::kData, row_key);
   if (!stored.ok()) return reader_.StopStore(stored.status().Wrap("reading a value"));
   if (!*stored) return std::optional<Bytes>();
@@ -103,6 +103,12 @@ Result<std::optional<Bytes>> RawView::Get(ByteView row_key) {
 }
 
 Status RawView::Walk(ByteView begin, ByteView end, bool reverse, FunctionRef<bool(ByteView, ByteView)> visit) {
+  ORRERY_RETURN_IF_ERROR(state_.snapshot.CheckKeyspace(begin));
+  return WalkAnyKeyspace(begin, end, reverse, visit);
+}
+
+Status RawView::WalkAnyKeyspace(ByteView begin, ByteView end, bool reverse,
+                                FunctionRef<bool(ByteView, ByteView)> visit) {
   ORRERY_RETURN_IF_ERROR(state_.snapshot.CheckOpen(begin, end));
   const std::unique_ptr<EngineIterator> row = state_.snapshot.Scan(ColumnFamily::kData, begin, end);
   if (reverse) {
@@ -159,7 +165,7 @@ void RawReader::Answer(PointRead read, RawState state) {
   if (!state.snapshot.region().Contains(read.row_key)) {
     return read.Tell(Status(StatusCode::kEpochNotMatch, ToString(state.snapshot.region()) + " does not hold the key"));
   }
-  if (const Status open = state.snapshot.CheckOpen(read.row_key); !open.ok()) return read.Tell(open);
+  if (const Status open = state.snapshot.CheckReadable(read.row_key); !open.ok()) return read.Tell(open);
   const auto stored = state.snapshot.TryGet(ColumnFamily::kData, read.row_key);
   if (!stored || !stored->ok()) return AnswerSlowly(std::move(read), std::move(state));
   AnswerWith(std::move(read), state, stored->value());
@@ -182,7 +188,7 @@ void RawReader::AnswerSlowly(PointRead read, RawState state) {
 
 void RawReader::AnswerWith(PointRead read, const RawState& state, const std::optional<Bytes>& stored) {
   ORRERY_ASSERT(read.version == 0 || read.version == state.snapshot.region().epoch.version);
-  ORRERY_ASSERT(state.snapshot.CheckOpen(read.row_key).ok());
+  ORRERY_ASSERT(state.snapshot.CheckReadable(read.row_key).ok());
   std::optional<RawValue> value;
   if (stored) {
     const Result<RawValue> decoded = DecodeRawValue(*stored);

@@ -40,6 +40,8 @@ class RawView {
   Result<std::optional<Bytes>> Get(ByteView row_key);
   /// Calls `visit` for each row of [begin, end) that lies in the region, in order or backwards, until it answers false.
   Status Walk(ByteView begin, ByteView end, bool reverse, FunctionRef<bool(ByteView row_key, ByteView value)> visit);
+  /// Like Walk, but also in a deleted keyspace, whose rows have to be found to be erased.
+  Status WalkAnyKeyspace(ByteView begin, ByteView end, bool reverse, FunctionRef<bool(ByteView, ByteView)> visit);
 
   const Region& region() const { return state_.snapshot.region(); }
 

@@ -115,7 +115,7 @@ Result<RegionSnapshot> TxnReads::Read(const TxnCall& call, Timestamp at, const s
   for (const Bytes& row_key : row_keys) {
     YieldAfterWork();
     if (!snapshot.region().Contains(row_key)) return Moved(snapshot.region());
-    ORRERY_RETURN_IF_ERROR(snapshot.CheckOpen(row_key));
+    ORRERY_RETURN_IF_ERROR(snapshot.CheckReadable(row_key));
     ORRERY_ASSERT(may_follow || !lock_table_.Holds(row_key) ||
                   HasNoCommitUnderWay(lock_table_, row_key, row_key + '\0', at));
   }
@@ -132,7 +132,10 @@ Result<RegionSnapshot> TxnReads::Read(const TxnCall& call, Timestamp at, const K
 
 Result<RegionSnapshot> TxnReads::Read(const TxnCall& call, Timestamp at, const std::vector<KeySpan>& ranges) {
   ORRERY_ASSIGN_OR_RETURN(RegionSnapshot snapshot, AwaitState(call, at, ranges));
-  for (const KeySpan& range : ranges) ORRERY_RETURN_IF_ERROR(snapshot.CheckOpen(range.begin, range.end));
+  for (const KeySpan& range : ranges) {
+    ORRERY_RETURN_IF_ERROR(snapshot.CheckKeyspace(range.begin));
+    ORRERY_RETURN_IF_ERROR(snapshot.CheckOpen(range.begin, range.end));
+  }
   return snapshot;
 }
 
@@ -264,7 +267,7 @@ bool TxnReads::TryGet(const kvrpcpb::GetRequest& request, kvrpcpb::GetResponse& 
   lock_table_.Raise(at);
   if (lock_table_.Holds(row_key)) return false;
   const std::optional<RegionSnapshot> snapshot = (*peer)->TryRead();
-  if (!snapshot || at < SafePoint(**peer, leaders_) || !snapshot->CheckOpen(row_key).ok()) return false;
+  if (!snapshot || at < SafePoint(**peer, leaders_) || !snapshot->CheckReadable(row_key).ok()) return false;
   std::optional<std::optional<SeenRow>> row = txn::TryReadRow(*snapshot, at, row_key);
   if (!row) return false;
   if (const Status admitted = traffic_.Admit((*peer)->region_id(), Access::kRead, row_key); !admitted.ok()) {

@@ -124,7 +124,8 @@ TEST_CASE("Raw column families: a deleted keyspace loses them all, and no rows o
     source.Finalize();
     source.RunClient([&](ClientHost& host) {
       backup::Cluster cluster = reach(host);
-      for (const char* name : {"old", "kept"}) REQUIRE(backup::FindOrCreateKeyspace(cluster, name).ok());
+      REQUIRE(backup::FindOrCreateKeyspace(cluster, "old", 1).ok());
+      REQUIRE(backup::FindOrCreateKeyspace(cluster, "kept", 2).ok());
       for (const uint32_t id : {1, 2, 3}) {
         for (const char* family : {"default", "lock", "write"})
           REQUIRE(FamilyClient(host, {id}).Put(family, "k", std::to_string(id)) == "");
@@ -133,8 +134,8 @@ TEST_CASE("Raw column families: a deleted keyspace loses them all, and no rows o
       REQUIRE(DeleteKeyspace(host.runtime(), host.rpc(), host.pd(), options, {.name = "old", .id = 1}, soon).ok());
       for (const char* family : {"default", "lock", "write"}) {
         CHECK(FamilyClient(host, {1}).Put(family, "k", "late") == "the keyspace with number 1 was deleted");
-        CHECK(FamilyClient(host, {1}).Get(family, "k") == "");
       }
+      CHECK_FALSE(HoldsRows(cluster.regions(), RowsOfKeyspace(KeyMode::kRaw, {1}), soon()).value());
       manifest =
           backup::CreateBackup(cluster, repository, {.source = "7", .scope = backup::ScopeOf(std::nullopt, true)})
               .value();
@@ -142,6 +143,8 @@ TEST_CASE("Raw column families: a deleted keyspace loses them all, and no rows o
   }
   // As if an earlier release had deleted "kept", and had left its rows behind.
   manifest->keyspaces.erase(2);
+  manifest->deleted_keyspaces.reset();
+  manifest->keyspaces_below = 3;
   PdTestCluster target(false);
   target.Finalize();
   target.RunClient([&](ClientHost& host) {
@@ -150,7 +153,7 @@ TEST_CASE("Raw column families: a deleted keyspace loses them all, and no rows o
     CHECK(cluster.Keyspaces().value() == std::map<uint32_t, std::string>{{0, "DEFAULT"}, {3, "unnamed-3"}});
     CHECK(FamilyClient(host, {2}).Get("lock", "k") == "");
     CHECK(FamilyClient(host, {3}).Get("lock", "k") == "3");
-    CHECK(backup::FindOrCreateKeyspace(cluster, "next").value() == Keyspace{4});
+    CHECK(backup::FindOrCreateKeyspace(cluster, "next").value().id >= kDrawnKeyspaceMin);
   });
 }
 
