@@ -7,7 +7,7 @@ orrery_library(orrery_real
   SOURCES address.cc net/connection.cc net/frame.cc net/frame_pool.cc os_encryption.cc os_random.cc net/out_queue.cc real_clock.cc real_disk.cc
     real_log.cc real_network.cc real_offload.cc real_process.cc profile/resident_memory.cc real_rocks_host.cc real_stream.cc
     tls/tls_identity.cc tls/tls_stream.cc net/twin_watch.cc
-    profile/cpu_profiler.cc profile/heap_profiler.cc faulty_env.cc net/frame_guard.cc net/dialer.cc loop_thread.cc owner_guard.cc owner_only_env.cc private_file.cc profile/turn_meter.cc
+    profile/cpu_profiler.cc profile/heap_profiler.cc faulty_env.cc net/frame_guard.cc net/dialer.cc net/resolver.cc loop_thread.cc owner_guard.cc owner_only_env.cc private_file.cc profile/turn_meter.cc
     tls/certificate_name.cc tls/certificate_watch.cc tls/cluster_tls.cc net/connection_tls.cc tls/tls_channel.cc real_network_handshake.cc
     directory_sync.cc no_wait_files.cc
   LIBRARIES orrery_runtime orrery_encryption orrery_fiber orrery_posix spdlog::spdlog Threads::Threads OpenSSL::SSL ${ORRERY_ROCKSDB_LIBRARY} ${CMAKE_DL_LIBS}
@@ -28,7 +28,8 @@ orrery_program(orrery_echo_bench SOURCES net/echo_bench.cc LIBRARIES orrery_real
 
 orrery_fuzz_target(orrery_real_frame_fuzz SOURCE net/fuzz/frame_fuzz.cc LIBRARIES orrery_real)
 
-# A program of its own: it replaces getaddrinfo.
+# Programs of their own: they replace getaddrinfo.
+orrery_test(orrery_resolver_test SOURCES net/resolver_test.cc LIBRARIES orrery_real ${CMAKE_DL_LIBS} ALONE)
 orrery_test(orrery_dialer_test SOURCES net/dialer_test.cc LIBRARIES orrery_real ${CMAKE_DL_LIBS} ALONE)
 
 # Likewise: it replaces fsync.

@@ -1,6 +1,9 @@
 #include "runtime/real/address.h"
 
+#include <algorithm>
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/v6_only.hpp>
+
 #include "runtime/base/parse_digits.h"
 
 namespace orrery {
@@ -48,32 +51,49 @@ Result<tcp::endpoint> ParseNumericAddress(std::string_view address) {
   return tcp::endpoint(ip, static_cast<uint16_t>(std::stoul(parts.port)));
 }
 
+std::vector<boost::asio::ip::address> LookUpBlocking(const std::string& host, boost::system::error_code& error) {
+  boost::asio::io_context io;
+  std::vector<boost::asio::ip::address> found;
+  for (const auto& entry : tcp::resolver(io).resolve(host, "0", error)) {
+    const boost::asio::ip::address ip = entry.endpoint().address();
+    if (std::ranges::count(found, ip) == 0) found.push_back(ip);
+  }
+  if (!error && found.empty()) error = boost::asio::error::host_not_found;
+  return found;
+}
+
 Result<tcp::endpoint> ResolveBlocking(std::string_view address) {
   Result<tcp::endpoint> numeric = ParseNumericAddress(address);
   if (numeric.code() != StatusCode::kNotFound) return numeric;
   ORRERY_ASSIGN_OR_RETURN(const HostPort parts, ParseAddress(address));
-  boost::asio::io_context io;
-  tcp::resolver resolver(io);
   boost::system::error_code error;
-  const auto found = resolver.resolve(parts.host, parts.port, error);
-  if (error || found.empty()) {
+  const std::vector<boost::asio::ip::address> found = LookUpBlocking(parts.host, error);
+  if (error) {
     // At boot, a name is unknown until the network is up.
     return Status(StatusCode::kUnavailable, "address \"" + std::string(address) + "\": " + error.message());
   }
-  return found.begin()->endpoint();
+  return tcp::endpoint(found.front(), static_cast<uint16_t>(std::stoul(parts.port)));
 }
 
 std::string ToString(const tcp::endpoint& endpoint) {
-  const std::string host = endpoint.address().to_string();
-  const bool v6 = endpoint.address().is_v6();
-  return (v6 ? "[" + host + "]" : host) + ":" + std::to_string(endpoint.port());
+  boost::asio::ip::address ip = endpoint.address();
+  if (ip.is_v6() && ip.to_v6().is_v4_mapped()) ip = make_address_v4(boost::asio::ip::v4_mapped, ip.to_v6());
+  return (ip.is_v6() ? "[" + ip.to_string() + "]" : ip.to_string()) + ":" + std::to_string(endpoint.port());
 }
 
 Result<tcp::acceptor> BindAndListen(boost::asio::io_context& io, std::string_view address, bool is_shared) {
-  ORRERY_ASSIGN_OR_RETURN(const tcp::endpoint endpoint, ResolveBlocking(address));
+  ORRERY_ASSIGN_OR_RETURN(tcp::endpoint endpoint, ResolveBlocking(address));
   tcp::acceptor acceptor(io);
   boost::system::error_code error;
   acceptor.open(endpoint.protocol(), error);
+  if (endpoint.address() == boost::asio::ip::address_v6::any()) {
+    if (error == boost::asio::error::address_family_not_supported) {
+      endpoint.address(boost::asio::ip::address_v4::any());
+      acceptor.open(endpoint.protocol(), error);
+    } else if (!error) {
+      acceptor.set_option(boost::asio::ip::v6_only(false), error);
+    }
+  }
   if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
   const int on = 1;
   if (!error && is_shared && ::setsockopt(acceptor.native_handle(), SOL_SOCKET, SO_REUSEPORT, &on, sizeof(on)) != 0) {

@@ -41,5 +41,14 @@ TEST_CASE("Address: one that is not this machine's may still come") {
   CHECK(status.message().find("listen on 192.0.2.1:0: ") == 0);
 }
 
+TEST_CASE("Address: the wildcard of IPv6 accepts a client of IPv4, and names it as such") {
+  boost::asio::io_context io;
+  auto acceptor = BindAndListen(io, "[::]:0").value();
+  boost::asio::ip::tcp::socket client(io);
+  client.connect({boost::asio::ip::address_v4::loopback(), acceptor.local_endpoint().port()});
+  acceptor.non_blocking(false);
+  CHECK(ToString(acceptor.accept().remote_endpoint()) == ToString(client.local_endpoint()));
+}
+
 }  // namespace
 }  // namespace orrery

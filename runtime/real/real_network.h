@@ -82,6 +82,9 @@ class RealNetwork final : public Network, private ConnectionOwner {
   Status LastConnectError(NodeId node) const;
   /// The last Hello that answered a call to `node`, accepted or not; nullopt if none has since the last such question.
   std::optional<Hello> TakeAnswer(NodeId node);
+  /// Closes the connection to `node`, and drops all state about it, without a notification. Requires: this network
+  /// does not listen, and the address book no longer has the node.
+  void Forget(NodeId node);
 
  private:
   struct Peer {

@@ -18,6 +18,18 @@ std::optional<Hello> RealNetwork::TakeAnswer(NodeId node) {
   return taken.empty() ? std::nullopt : std::optional(taken.mapped());
 }
 
+void RealNetwork::Forget(NodeId node) {
+  last_answers_.erase(node);
+  Peer* const peer = FindPeer({node, 0});
+  if (peer == nullptr) return;
+  ORRERY_ASSERT(peer->inbound == nullptr);
+  peer->sender = nullptr;
+  if (peer->outbound != nullptr) CloseConnection(*peer->outbound);
+  peer->outbound = nullptr;
+  peer->queue.Clear();
+  forget_.push_back(peer->endpoint);
+}
+
 void RealNetwork::OnHello(Connection& connection, const Hello& hello) {
   if (!connection.inbound()) last_answers_[connection.peer.node] = hello;
   // A caller only asks who listens here, or looks for the store whose address this blank process has.

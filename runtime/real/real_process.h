@@ -5,8 +5,10 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "runtime/base/status.h"
+#include "runtime/base/time.h"
 #include "runtime/node.h"
 #include "runtime/real/real_options.h"
 #include "runtime/runtime.h"
@@ -70,6 +72,13 @@ class RealProcess {
   /// or node than expected. If nobody has, why the latest attempt to connect failed. From the loop's thread. Requires:
   /// `client` is a result of AddClient.
   Result<std::pair<ClusterId, NodeId>> TakeAnswerer(const Runtime& client, NodeId node);
+  /// Removes `node` from the address book of `client`, closes the connection to it, and frees what is known of it.
+  /// From the loop's thread. Requires: `client` is a result of AddClient.
+  void ForgetNode(const Runtime& client, NodeId node);
+  /// Returns all numeric addresses of `address`, each as "host:port". kNotFound: the name does not exist. kUnavailable:
+  /// the name server fails, or is silent until `deadline`. kInvalidArgument. From a fiber, which it suspends unless the
+  /// host is numeric.
+  Result<std::vector<std::string>> Resolve(const std::string& address, Deadline deadline);
   /// Also after Run(). Whether RequestStop was called, or a signal has done the same.
   bool stop_requested() const;
   /// What Run() returns or will return, from the moment when the node calls Process::Exit. From any thread.

@@ -1,6 +1,8 @@
 #include "runtime/real/net/dialer.h"
 
 #include <algorithm>
+#include <boost/asio/execution/context.hpp>
+#include <boost/asio/query.hpp>
 #include <utility>
 
 #include "runtime/base/time.h"
@@ -26,26 +28,27 @@ void AlternateFamilies(std::vector<tcp::endpoint>& endpoints) {
 }  // namespace
 
 Dialer::Dialer(const boost::asio::any_io_executor& executor, Done done)
-    : resolver_(executor), stagger_(executor), done_(std::move(done)) {}
+    : io_(static_cast<boost::asio::io_context&>(boost::asio::query(executor, boost::asio::execution::context))),
+      stagger_(executor),
+      done_(std::move(done)) {}
 
 void Dialer::Start(const HostPort& address) {
+  const auto port = static_cast<uint16_t>(std::stoul(address.port));
   error_code not_numeric;
   const auto ip = boost::asio::ip::make_address(address.host, not_numeric);
   if (!not_numeric) {
-    endpoints_.emplace_back(ip, static_cast<uint16_t>(std::stoul(address.port)));
+    endpoints_.emplace_back(ip, port);
     return TryNext();
   }
-  resolver_.async_resolve(
-      address.host, address.port,
-      [self = shared_from_this()](const error_code& error, const auto& found) { self->OnResolved(error, found); });
+  lookup_ = boost::asio::use_service<Resolver>(io_).Start(
+      address.host, [weak = weak_from_this(), port](const error_code& error, const auto& found) {
+        if (const auto self = weak.lock()) self->OnResolved(error, found, port);
+      });
 }
 
-void Dialer::OnResolved(const error_code& error, const tcp::resolver::results_type& found) {
-  if (!done_) return;
-  if (error || found.empty()) {
-    return Finish(error ? error : boost::asio::error::host_not_found, tcp::socket(resolver_.get_executor()));
-  }
-  for (const auto& entry : found) endpoints_.push_back(entry.endpoint());
+void Dialer::OnResolved(const error_code& error, const std::vector<boost::asio::ip::address>& found, uint16_t port) {
+  if (error) return Finish(error, tcp::socket(io_));
+  for (const boost::asio::ip::address& ip : found) endpoints_.emplace_back(ip, port);
   AlternateFamilies(endpoints_);
   TryNext();
 }
@@ -53,7 +56,7 @@ void Dialer::OnResolved(const error_code& error, const tcp::resolver::results_ty
 void Dialer::TryNext() {
   const size_t index = attempts_.size();
   if (!done_ || index == endpoints_.size()) return;
-  tcp::socket& socket = attempts_.emplace_back(resolver_.get_executor());
+  tcp::socket& socket = attempts_.emplace_back(io_);
   socket.async_connect(endpoints_[index], [self = shared_from_this(), index](const error_code& error) {
     self->OnAttemptEnded(index, error);
   });
@@ -79,7 +82,7 @@ void Dialer::Finish(const error_code& error, tcp::socket socket) {
 
 void Dialer::Cancel() {
   done_ = nullptr;
-  resolver_.cancel();
+  lookup_ = nullptr;
   stagger_.cancel();
   attempts_.clear();
 }
