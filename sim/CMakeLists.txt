@@ -14,7 +14,7 @@ add_custom_target(orrery_probe_names
 
 orrery_library(orrery_sim
   SOURCES choices.cc crash_report.cc direction.cc event_log.cc event_queue.cc exit_codes.cc faults.cc fingerprint.cc inside_node.cc
-    net/link.cc machine_keys.cc node_boot.cc node_clock.cc net/sim_network.cc sim_node.cc sim_offload.cc sim_probes.cc
+    net/link.cc net/name_table.cc machine_keys.cc node_boot.cc node_clock.cc net/sim_network.cc sim_node.cc sim_offload.cc sim_probes.cc
     sim_sizes.cc net/sim_stream.cc net/stream_connection.cc trace.cc world.cc world_core.cc net/world_network.cc ${ORRERY_PROBE_NAMES}
   LIBRARIES orrery_runtime orrery_encryption orrery_fiber orrery_sim_disk orrery_sim_rocks fmt::fmt)
 add_dependencies(orrery_sim orrery_probe_names)

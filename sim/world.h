@@ -15,6 +15,7 @@
 #include "runtime/offload.h"
 #include "sim/disk/disk_fault.h"
 #include "sim/fingerprint.h"
+#include "sim/net/name_table.h"
 #include "sim/sim_probes.h"
 #include "sim/world_options.h"
 
@@ -188,6 +189,13 @@ class World {
   /// Changes rates and limits while running (old epochs, duplicates, queue limits, latencies).
   void SetNetworkOptions(const NetworkOptions& options);
   const NetworkOptions& network_options() const;
+
+  // ---- Names. ----
+
+  /// Adds or replaces the record of a host name. New connections obey it, and those that stand are not touched.
+  void SetName(const std::string& host, NameRecord record);
+  /// May be called from within a turn.
+  const NameTable& names() const;
 
   // ---- Clocks. ----
 

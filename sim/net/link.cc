@@ -78,7 +78,16 @@ int64_t Link::RoundTrip(int64_t sent_at) {
   return direction(0).Latency(Channel::kRpc, 0, sent_at) + direction(1).Latency(Channel::kRpc, 0, sent_at);
 }
 
+Result<Duration> Link::TimeToFind(int side) {
+  const NameTable& names = core_.network->names();
+  if (names.empty() || node(side).boot() == nullptr) return Duration::zero();
+  const std::vector<std::string> addresses = node(side).boot()->addresses.Candidates(direction(1 - side).from_id());
+  if (addresses.empty()) return Duration::zero();
+  return names.TimeToFind(node(side).id(), node(1 - side).id(), addresses);
+}
+
 void Link::Open(int initiator, int64_t sent_at) {
+  sent_at += TimeToFind(initiator).value_or(Duration::zero()).count();
   state_ = State::kConnecting;
   initiator_ = initiator;
   ++epoch_;
@@ -96,7 +105,8 @@ void Link::TryEstablish() {
   const bool timed_out = core_.now() >= connect_until_;
   const bool cut = direction(0).blocked() || direction(1).blocked();
   SimNode& target = node(1 - initiator_);
-  if (timed_out) return FailConnecting();
+  const auto finds = [this](int side) { return sent_[static_cast<size_t>(side)] && TimeToFind(side).ok(); };
+  if (timed_out || (!TimeToFind(initiator_).ok() && !finds(1 - initiator_))) return FailConnecting();
   if (cut || !target.powered()) return connect_->At(actor_, connect_until_);
   if (!direction(initiator_).IsReceiverUp()) return FailConnecting();  // Refused.
   state_ = State::kOpen;

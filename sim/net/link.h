@@ -137,6 +137,8 @@ class Link {
   class Call;
 
   SimNode& node(int side) { return direction(side).from(); }
+  /// How long `side` needs to look up the other end; an error if none of the addresses that it knows leads there.
+  Result<Duration> TimeToFind(int side);
   void Open(int initiator, int64_t sent_at);
   void TryEstablish();
   void FailConnecting();

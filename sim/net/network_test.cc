@@ -42,6 +42,29 @@ TEST_CASE("Network: messages of one connection arrive in order, whatever their s
   CHECK(test.Arrived(kB) == sent);
 }
 
+TEST_CASE("Network: a new connection obeys the record of a name, and one that stands does not") {
+  RecorderWorld test(3);
+  test.world.RuntimeOf(kA).addresses.Remove(kB);
+  test.world.RuntimeOf(kA).addresses.Set(kB, "db:1");
+  for (const NameRecord& wrong : std::vector<NameRecord>{
+           {}, {.machines = {kC}}, {.machines = {kB}, .fails = true}, {.machines = {kB}, .known_only_to = kB}}) {
+    test.world.SetName("db", wrong);
+    test.Send(kA, kB, "lost");
+    test.world.RunFor(seconds(1));
+  }
+  CHECK(test.recordings[kA].failed_connects.size() == 4);
+
+  test.world.SetName("db", {.machines = {kB}, .delay = seconds(3)});
+  test.Send(kA, kB, "slow");
+  test.world.RunFor(seconds(2));
+  CHECK(test.Arrived(kB).empty());
+  test.world.RunFor(seconds(2));
+  test.world.SetName("db", {});
+  test.Send(kA, kB, "connected");
+  test.world.RunFor(seconds(1));
+  CHECK(test.Arrived(kB) == std::vector<std::string>{"slow", "connected"});
+}
+
 TEST_CASE("Network: a process that runs under another id is reached by that id only") {
   RecorderWorld test(2);
   const NodeId other(77);

@@ -11,6 +11,7 @@
 
 #include "runtime/network.h"
 #include "sim/net/link.h"
+#include "sim/net/name_table.h"
 
 namespace orrery::sim {
 
@@ -61,6 +62,8 @@ class SimNetwork {
     return route == routes_.end() ? id : route->second;
   }
 
+  NameTable& names() { return names_; }
+
   /// The way from a running process to another; made at first use. nullptr if no machine can answer as `to`.
   Direction* DirectionTo(SimNode& from, NodeId to);
   Link* FindLink(NodeId a, NodeId b);
@@ -75,6 +78,7 @@ class SimNetwork {
   void ApplyRulesTo(Direction& way);
 
   WorldCore& core_;
+  NameTable names_;
   std::map<NodeId, NodeId> routes_;
   std::map<std::pair<End, End>, std::unique_ptr<Link>> links_;  ///< The smaller end is first.
   std::map<uint64_t, NetworkRule> rules_;

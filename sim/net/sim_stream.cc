@@ -183,6 +183,10 @@ Result<std::shared_ptr<StreamPort>> StreamSwitchboard::Find(SimNode& from, std::
   for (const auto& [id, node] : core_.nodes) {
     if (node->actor().name == wanted.host) *host = node.get();
   }
+  if (const NameRecord* const record = core_.network->names().Find(address)) {
+    const Result<std::vector<NodeId>> machines = record->AnswerFor(from.id());
+    *host = machines.ok() ? core_.FindNode(machines->front()) : nullptr;
+  }
   if (*host == nullptr) return Status(StatusCode::kUnavailable, fmt::format("{}: unknown host", address));
   const auto found = ports_.find({(*host)->id(), wanted.port});
   return found == ports_.end() ? std::shared_ptr<StreamPort>() : found->second;
@@ -212,6 +216,10 @@ Result<std::unique_ptr<StreamListener>> NodeStreams::Listen(std::string_view add
 Result<std::unique_ptr<Stream>> NodeStreams::Connect(std::string_view address, Deadline deadline) {
   SimNode& me = boot_.sim_node();
   const std::string target(address);
+  if (const NameRecord* const record = core_.network->names().Find(address)) {
+    boot_.scheduler.SleepUntil(std::min(deadline.at(), boot_.clock.Now() + record->delay));
+    if (deadline.PassedAt(boot_.clock.Now())) return Status(StatusCode::kTimeout, target + ": no answer");
+  }
   const Deadline give_up = deadline.Earlier(Deadline::After(boot_.clock.Now(), core_.options.network.connect_timeout));
   const Duration step = core_.options.network.latency_min * 2;
   for (;;) {

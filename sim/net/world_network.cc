@@ -111,6 +111,18 @@ void World::OverflowQueue(NodeId from, NodeId to) {
   if (Link* link = core_->network->FindLink(from, to)) link->Reset(WorldFault::kQueueFull);
 }
 
+void World::SetName(const std::string& host, NameRecord record) {
+  const std::string text = fmt::format(
+      "name {}: {}, after {} ms{}{}", host, record.machines.empty() ? "unknown" : NamesOf(*core_, record.machines),
+      record.delay / milliseconds(1), record.fails ? ", failing" : "", record.known_only_to.valid() ? ", local" : "");
+  RecordNote("names", Hash64(text), text);
+  core_->network->names().Set(host, std::move(record));
+}
+
+const NameTable& World::names() const {
+  return core_->network->names();
+}
+
 void World::SetNetworkOptions(const NetworkOptions& options) {
   core_->options.network = options;
   RecordHeal(*core_, Hash64("options"), "network options");
