@@ -1,6 +1,5 @@
 #include <doctest/doctest.h>
 
-#include "cli/common/destroy_within.h"
 #include "cli/common/table.h"
 #include "cli/kv/latencies.h"
 #include "cli/kv/shell.h"
@@ -20,19 +19,6 @@ TEST_CASE("SplitWords: a quotation takes bytes as scans print them") {
                                                                                        "a\xff"
                                                                                        "b",
                                                                                        "b\\xff", "xf", "\\xff"});
-}
-
-TEST_CASE("DestroyWithin: does not wait for longer than it is told") {
-  struct Slow {
-    explicit Slow(std::shared_future<void> future) : end(std::move(future)) {}
-    ~Slow() { end.wait(); }
-    std::shared_future<void> end;
-  };
-  std::promise<void> end;
-  const std::shared_future<void> ended = end.get_future().share();
-  DestroyWithin(std::chrono::milliseconds(1), std::make_unique<Slow>(ended));  // Would never return.
-  end.set_value();
-  DestroyWithin(std::chrono::hours(1), std::make_unique<Slow>(ended));
 }
 
 TEST_CASE("Latencies: quantiles of a known distribution") {

@@ -50,6 +50,7 @@ PdClient::PdClient(Runtime& runtime, RpcClient& rpc, std::vector<StoreId> member
 Result<Bytes> PdClient::Ask(CallRequest request, Deadline deadline) {
   request.tune_timeout = TunePdAttempt;
   Result<Bytes> answer = CallLeader(caller_, router_, request, deadline);
+  if (answer.ok()) answered_at_ = runtime_.clock.Now();
   const bool is_open = answer.code() == StatusCode::kTimeout || answer.code() == StatusCode::kUnknownOutcome;
   if (!is_open || !deadline.PassedAt(runtime_.clock.Now())) return answer;
   return answer.status().Wrap("the placement driver did not answer in time");

@@ -47,6 +47,8 @@ class PdClient {
   void LearnMembers(const std::vector<Member>& members) { router_.Learn(members); }
   /// Who leads, or may: the one that is asked next.
   StoreId believed_leader() const { return router_.Target(); }
+  /// When a request last succeeded; Instant::Min() if none has. Does not suspend.
+  Instant answered_at() const { return answered_at_; }
 
   /// kDrainStore, kKeepStore or kRemoveStore.
   Status ChangeStore(PdMethod method, StoreId store, Deadline deadline);
@@ -59,6 +61,7 @@ class PdClient {
   Runtime& runtime_;
   Caller caller_;
   Router router_;
+  Instant answered_at_ = Instant::Min();
   std::vector<Promise<Timestamp>> waiting_;  ///< For timestamps of the next request.
   bool fetching_ = false;
   Condition fetched_{"timestamps"};

@@ -39,7 +39,9 @@ orrery_library(orrery_server
     health/damage_repair.cc health/unfinished_work.cc store/damage/replica_comparer.cc store/damage/scrubber.cc
     store/backup/backup_reads.cc store/backup/backup_service.cc store/backup/backup_writes.cc store/backup/pages.cc
     store/backup/raw_pins.cc store/message_file.cc store/settings/admission_request.cc store/settings/settings_keeper.cc
-    node/start_sequence.cc join/dialer.cc join/directory.cc join/find_place.cc join/founding.cc join/founding_mark.cc join/id_choice.cc
+    node/start_sequence.cc join/directory.cc join/find_place.cc join/founding.cc join/founding_mark.cc join/id_choice.cc
+    store/addresses/address_check.cc store/addresses/address_service.cc store/addresses/address_verdicts.cc
+    store/addresses/address_watch.cc store/addresses/dialer.cc store/addresses/join_greeter.cc
     etcd/etcd_member.cc etcd/etcd_service.cc etcd/etcd_watch_service.cc
     feed/watch_events.cc feed/watch_service.cc store/feed/feed_service.cc store/feed/lock_pusher.cc
     store/feed/quiet_confirmation.cc
@@ -67,5 +69,6 @@ orrery_fuzz_target(orrery_pd_api_fuzz SOURCE fuzz/pd_api_fuzz.cc LIBRARIES orrer
 orrery_test(orrery_store_parts_test
   SOURCES store/raw/read_budget_test.cc store/region_weight_test.cc store/traffic/key_limits_test.cc
     store/traffic/space_saving_test.cc store/links/link_table_test.cc store/slow_verdict_test.cc
-    store/access/policy_keeper_test.cc tikv/tikv_keys_test.cc
+    store/access/policy_keeper_test.cc store/addresses/address_verdicts_test.cc health/address_problems_test.cc
+    store/addresses/dialer_test.cc tikv/tikv_keys_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_server orrery_sim orrery_storage_testing)

@@ -8,9 +8,9 @@
 #include "runtime/base/function_ref.h"
 #include "runtime/base/parse_digits.h"
 #include "server/config_knobs.h"
-#include "server/reachable.h"
 #include "server/redis/cluster/door_name.h"
 #include "server/shards.h"
+#include "server/store/addresses/reachable.h"
 #include "server/table_reader.h"
 
 namespace orrery {

@@ -36,6 +36,10 @@ std::string Readiness::OwnProblem() const {
                          : "the store is in maintenance: see ctl store maintenance --end";
 }
 
+std::string Readiness::AddressProblem() const {
+  return parts_.fitness.AddressProblem();
+}
+
 std::string Readiness::Problem() {
   if (std::string problem = OwnProblem(); !problem.empty()) return problem;
   Runtime& runtime = parts_.runtime;

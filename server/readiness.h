@@ -34,6 +34,8 @@ class Readiness {
   /// Why the process is not ready; empty if it is. Suspends for less than a second, so that a split or a leader
   /// transfer does not take the process out of a load balancer.
   std::string Problem();
+  /// As StoreFitness::AddressProblem. It does not affect readiness. Does not suspend.
+  std::string AddressProblem() const;
 
  private:
   std::string OwnProblem() const;

@@ -58,7 +58,8 @@ HttpResponse StatusPages::Page(const std::string& path) const {
   if (path == "/health") return HealthResponse(parts_.stopping ? kProcessStopping : "");
   if (path == "/ready") return HealthResponse(ReadinessProblem());
   if (path == "/caught-up") {
-    const std::string problem = ReadinessProblem();
+    std::string problem = ReadinessProblem();
+    if (problem.empty()) problem = parts_.readiness.AddressProblem();
     return HealthResponse(problem.empty() ? parts_.catch_up.Problem() : problem);
   }
   if (path == "/status") return HttpResponse{.content_type = "application/json", .body = Status()};

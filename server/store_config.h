@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
@@ -24,7 +25,12 @@
 namespace orrery {
 
 class CommitObserver;
+class RpcClient;
 class StoreObserver;
+struct Runtime;
+namespace joining {
+class Dialer;
+}
 
 /// Every knob of a store, in the groups of cluster.toml.
 struct StoreOptions {
@@ -108,6 +114,8 @@ struct PlacementConfig {
   bool derives_pd_members = false;
 
   bool Has(StoreId store) const { return std::find(members.begin(), members.end(), store) != members.end(); }
+  /// The value of the label "host"; empty if there is none.
+  std::string_view host() const { return labels.contains("host") ? std::string_view(labels.at("host")) : ""; }
 };
 
 /// Where TiKV's clients reach a process, "host:port" by what they find there.
@@ -169,6 +177,14 @@ struct StoreDeclaration {
   bool insists = false;  ///< The operator has said that a new directory replaces this id's, whatever its origin.
 };
 
+/// How a running store opens connections by address instead of by id.
+struct DialingConfig {
+  std::vector<std::string> join = {};  ///< The addresses of --join, which it greets while PD is silent. May be empty.
+  /// Makes the dialer of one boot, from the store's own runtime and client. Empty: the store greets nobody, and neither
+  /// checks addresses nor has its own checked.
+  std::function<std::unique_ptr<joining::Dialer>(Runtime&, RpcClient&)> make_dialer = nullptr;
+};
+
 /// One store process.
 struct StoreConfig {
   ClusterId cluster;
@@ -205,6 +221,7 @@ struct StoreConfig {
   /// Called once the data directory holds this store; an error ends the node. Does not suspend. May be empty.
   std::function<Status()> on_directory_open = nullptr;
   StoreDeclaration declared = {};
+  DialingConfig dialing = {};
 
   /// Whether damage can heal without an operator.
   bool RebuildsIfDamaged() const {

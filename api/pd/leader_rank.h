@@ -14,11 +14,13 @@ inline constexpr uint32_t kSlowRank = 200;
 inline constexpr uint32_t kLowSpaceRank = 300;
 inline constexpr uint32_t kMaintenanceRank = 400;
 inline constexpr uint32_t kDamagedRank = 450;
+inline constexpr uint32_t kUnreachableRank = 470;
 inline constexpr uint32_t kStalledRank = 500;
 
 /// Explains a rank above 0, in words that complete the sentence "store N ...".
 constexpr std::string_view LeaderRankReason(uint32_t rank) {
   if (rank >= kStalledRank) return "has a stalled disk";
+  if (rank >= kUnreachableRank) return "cannot be reached at its address";
   if (rank >= kDamagedRank) return "is damaged";
   if (rank >= kMaintenanceRank) return "is in maintenance";
   if (rank >= kLowSpaceRank) return "is nearly full";

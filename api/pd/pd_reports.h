@@ -58,6 +58,8 @@ struct StoreReport {
   uint32_t leader_rank = 0;  ///< api/pd/leader_rank.h.
   /// It has deleted its damaged data for lack of room, and has not got all its replicas back yet.
   bool refilling = false;
+  /// Other stores cannot connect to it, or it is empty and they have not tried yet. It gets no new replicas.
+  bool address_in_doubt = false;
 
   friend bool operator==(const StoreReport&, const StoreReport&) = default;
 };

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "runtime/real/address.h"
-#include "server/reachable.h"
+#include "server/store/addresses/reachable.h"
 
 namespace orrery::cli {
 

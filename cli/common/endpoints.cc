@@ -47,18 +47,16 @@ Result<std::vector<std::string>> ParseStoreAddresses(const std::string& list) {
 Status IdentifyEndpoints(Runtime& runtime, joining::Dialer& dialer, const std::vector<std::string>& endpoints,
                          Deadline deadline, ClusterConfig& cluster) {
   const auto greetings = joining::GreetAll(runtime, dialer, endpoints, deadline, kOtherEndpointsWithin);
-  const Result<ClusterId> common = joining::CommonCluster(endpoints, greetings);
+  const Result<ClusterId> common = joining::CommonCluster(greetings);
   ORRERY_RETURN_IF_ERROR(common.status().Wrap("--endpoints"));
   if (!common->valid()) {
     const std::string reasons =
-        "no store answers at --endpoints as a member of a cluster" + joining::DescribeAbsentees(endpoints, greetings);
+        "no store answers at --endpoints as a member of a cluster" + joining::DescribeAbsentees(greetings);
     if (!joining::IsAnyRefused(greetings)) return {StatusCode::kUnavailable, reasons};
     return {StatusCode::kWrongTarget, reasons + "; " + joining::kCertificateRemedy};
   }
   cluster.cluster = *common;
-  for (size_t i = 0; i < endpoints.size(); ++i) {
-    if (greetings[i].ok() && !greetings[i]->is_blank()) AddStore(cluster, greetings[i]->store(), endpoints[i]);
-  }
+  for (const auto& [store, address] : joining::StoresAmong(greetings, *common)) AddStore(cluster, store, address);
   return Status::Ok();
 }
 

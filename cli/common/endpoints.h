@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "server/join/dialer.h"
+#include "server/store/addresses/dialer.h"
 #include "server/store_config.h"
 
 /// The port of an address in `--endpoints` that names none.

@@ -5,7 +5,6 @@
 #include "api/methods.h"
 #include "client/caller.h"
 #include "runtime/address_book.h"
-#include "runtime/fiber/scheduler.h"
 #include "runtime/real/net/frame.h"
 #include "runtime/real/os_random.h"
 #include "runtime/real/real_process.h"
@@ -14,8 +13,22 @@
 namespace orrery::cli {
 namespace {
 
-/// Every greeting ends as a failed attempt to connect, which must not delay the next one.
-constexpr Duration kGreetingBackoff = microseconds(100);
+/// Has the network dial an address under an id that no process has, for as long as this object lives.
+class DialledNode {
+ public:
+  DialledNode(RealProcess& process, Runtime& client, NodeId node, const std::string& address)
+      : process_(process), client_(client), node_(node) {
+    client.addresses.Set(node, address);
+  }
+  ~DialledNode() { process_.ForgetNode(client_, node_); }
+  DialledNode(const DialledNode&) = delete;
+  DialledNode& operator=(const DialledNode&) = delete;
+
+ private:
+  RealProcess& process_;
+  Runtime& client_;
+  const NodeId node_;
+};
 
 }  // namespace
 
@@ -37,19 +50,20 @@ Result<joining::ClusterLine> RealDialer::LineTo(ClusterId cluster) {
     RealOptions options{.cluster = cluster.valid() ? cluster : kAnyCluster,
                         .node = NodeId(kClientNodeBit | OsRandomU64())};
     options.cluster_tls = tls_;
-    if (!cluster.valid()) options.network.backoff_min = options.network.backoff_max = kGreetingBackoff;
     ORRERY_ASSIGN_OR_RETURN(Runtime* const runtime, process_.AddClient(options));
     client = std::make_unique<Client>(*runtime);
   }
   return joining::ClusterLine{.runtime = client->runtime, .rpc = client->rpc};
 }
 
+Result<std::vector<std::string>> RealDialer::Resolve(const std::string& address, Deadline deadline) {
+  return process_.Resolve(address, deadline);
+}
+
 Result<joining::Greeting> RealDialer::Greet(const std::string& address, Deadline deadline) {
   ORRERY_ASSIGN_OR_RETURN(const joining::ClusterLine line, LineTo(ClusterId()));
-  const NodeId node = greeted_.try_emplace(address, greeted_.size() + 1).first->second;
-  line.runtime.addresses.Set(node, address);
-  line.runtime.scheduler.SleepFor(kGreetingBackoff);
-  process_.TakeAnswerer(line.runtime, node).status().IgnoreError();  // It may have come after an earlier deadline.
+  const NodeId node(++greetings_);
+  const DialledNode dialled(process_, line.runtime, node, address);
   // The call fails, because whoever answers is not that node; but by then it has said who it is.
   Caller(line.runtime, line.rpc).CallOnce(node, {KvMethod::kIdentify}, deadline).status.IgnoreError();
   ORRERY_ASSIGN_OR_RETURN(const auto answerer, process_.TakeAnswerer(line.runtime, node));

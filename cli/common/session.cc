@@ -9,7 +9,6 @@
 #include "cli/common/checks.h"
 #include "cli/common/cluster_file.h"
 #include "cli/common/commands.h"
-#include "cli/common/destroy_within.h"
 #include "cli/common/endpoints.h"
 #include "cli/common/environment.h"
 #include "cli/common/exit_code.h"
@@ -37,7 +36,6 @@ namespace {
 constexpr Duration kFindLeaderPatience = milliseconds(500);
 /// Commands must also work while the placement driver does not answer.
 constexpr Duration kDiscoveryPatience = seconds(2);
-constexpr std::chrono::milliseconds kEndPatience(200);
 
 /// Attempts begin at a second and grow up to this. They do not depend on --timeout, which only says when to give up: a
 /// silent store is left as early with a long timeout as with a short one, and a slow one is still heard.
@@ -105,13 +103,11 @@ Status DialEndpoints(const SessionOptions& options, const EndpointsCommand& body
   const Result<std::vector<std::string>> endpoints = ParseStoreAddresses(options.endpoints);
   ORRERY_RETURN_IF_ERROR(endpoints.status().Wrap(kJoinVariable));  // Those of the flag were checked with it.
   ORRERY_ASSIGN_OR_RETURN(const RealOptions real, ClientProcessOptions(UnknownCluster(options), options));
-  ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<RealProcess> process, RealProcess::Create(real));
-  Status status = process->RunFiber([&](Runtime& runtime) {
+  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, RealProcess::Create(real));
+  return process->RunFiber([&](Runtime& runtime) {
     RealDialer dialer(*process, real.cluster_tls);
     return body(runtime, dialer, *endpoints);
   });
-  DestroyWithin(kEndPatience, std::move(process));  // Its end waits for name lookups under way.
-  return status;
 }
 
 Result<ClusterConfig> FindCluster(const SessionOptions& options) {
@@ -250,10 +246,7 @@ int RunSession(const SessionOptions& options, const std::function<Status(Session
   if (is_stopped && (options.writes || has_sent_change)) {
     status = Status(StatusCode::kUnknownOutcome, "stopped by request; a write that was under way may take effect");
   }
-  const int code = status.ok() || (is_stopped && options.runs_until_stopped) ? kExitOk : Explain(status, **process);
-  // Its end waits for name lookups under way, however long the name servers are silent.
-  DestroyWithin(kEndPatience, std::move(process).value());
-  return code;
+  return status.ok() || (is_stopped && options.runs_until_stopped) ? kExitOk : Explain(status, **process);
 }
 
 int RunAtEndpoints(const SessionOptions& options, const EndpointsCommand& body) {

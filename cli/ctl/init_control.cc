@@ -164,7 +164,7 @@ Status InitAtEndpoints(Runtime& runtime, joining::Dialer& dialer, const std::vec
   ORRERY_ASSIGN_OR_RETURN(const joining::FoundedCluster founded,
                           joining::FoundCluster(runtime, dialer, endpoints, !arguments.no_finalize, deadline()));
   WarnNotFinal(founded.not_finalized);
-  if (!founded.existed && endpoints.size() < 3) {
+  if (!founded.existed && founded.endpoints < 3) {
     Print(stderr,
           "warning: with fewer than three endpoints, the data does not survive the loss of a store unless "
           "placement.replicas is set; once three stores have joined, run `ctl config set replicas=3`\n");
@@ -173,7 +173,7 @@ Status InitAtEndpoints(Runtime& runtime, joining::Dialer& dialer, const std::vec
     const Status serves = joining::AwaitEndpoints(runtime, dialer, founded.cluster, endpoints, deadline());
     ORRERY_RETURN_IF_ERROR(serves.Wrap(kNotServing));
   }
-  PrintInitialised(arguments, founded.cluster, endpoints.size(), founded.existed);
+  PrintInitialised(arguments, founded.cluster, founded.endpoints, founded.existed);
   return Status::Ok();
 }
 

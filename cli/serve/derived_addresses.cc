@@ -7,7 +7,7 @@
 #include "cli/common/input_file.h"
 #include "runtime/real/address.h"
 #include "runtime/real/real_disk.h"
-#include "server/reachable.h"
+#include "server/store/addresses/reachable.h"
 #include "storage/store_ident.h"
 
 namespace orrery::cli {

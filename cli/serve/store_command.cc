@@ -14,7 +14,6 @@
 #include "cli/common/cluster_file.h"
 #include "cli/common/commands.h"
 #include "cli/common/descriptors.h"
-#include "cli/common/destroy_within.h"
 #include "cli/common/exit_code.h"
 #include "cli/common/input_file.h"
 #include "cli/common/key_flags.h"
@@ -226,19 +225,25 @@ RealOptions SearchOptions(const ClusterConfig& cluster, StoreId store) {
 /// Runs before the store's process exists, so that one that is refused has made no directory and greeted nobody.
 Status CheckMayStart(const ClusterConfig& cluster, const StoreConfig& config, const std::string& listen_address,
                      bool is_blank) {
-  ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<RealProcess> process,
+  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process,
                           RealProcess::Create(SearchOptions(cluster, config.store)));
-  const Status is_free = process->RunFiber([&](Runtime& client) {
+  return process->RunFiber([&](Runtime& client) {
     const DuplicateSearch::Parts parts{.client = client, .listen_address = listen_address};
     ORRERY_RETURN_IF_ERROR(DuplicateSearch(parts, config).CheckBeforeStart());
     return is_blank ? CheckNewStoreSettings(client, config) : Status::Ok();
   });
-  // Its end waits for name lookups under way.
-  DestroyWithin(milliseconds(200), std::move(process));
-  return is_free;
 }
 
-Status RunStoreOnce(const ClusterConfig& cluster, const StoreArguments& arguments, StartSequence& sequence) {
+DialingConfig DialingOf(const StoreSettings& settings, RealProcess& process) {
+  const ClusterTlsOptions tls =
+      DialerTlsOptionsOf(settings.cluster.cluster_tls, {.store = StoreId(settings.arguments.id)});
+  return {.join = settings.join,
+          .make_dialer = [&process, tls](Runtime&, RpcClient&) { return std::make_unique<RealDialer>(process, tls); }};
+}
+
+Status RunStoreOnce(const StoreSettings& settings, StartSequence& sequence) {
+  const ClusterConfig& cluster = settings.cluster;
+  const StoreArguments& arguments = settings.arguments;
   ORRERY_ASSIGN_OR_RETURN(StoreConfig config, ConfigOf(cluster, arguments));
   ORRERY_RETURN_IF_ERROR(CheckRoles(config, arguments));
   if (arguments.only_pd) config.stores_data = false;
@@ -281,6 +286,7 @@ Status RunStoreOnce(const ClusterConfig& cluster, const StoreArguments& argument
   WarnOfOpenPorts(process->runtime().log, config, options);
   if (lacks_tikv_address) ORRERY_RETURN_IF_ERROR(RememberTikvAddress(config, options.data_directory));
   ORRERY_ASSIGN_OR_RETURN(Runtime* const client, process->AddClient(SearchOptions(cluster, config.store)));
+  config.dialing = DialingOf(settings, *process);
   sequence.BeforeStore(config, [directory = options.data_directory](const char* name) {
     std::error_code absent;
     return std::filesystem::exists(directory + "/" + name, absent);
@@ -357,7 +363,7 @@ Result<joining::Place> FindOwnPlace(const StoreSettings& settings, const Status&
   ORRERY_RETURN_IF_ERROR(CheckMounted(stand_in.data_directory));
   ORRERY_RETURN_IF_ERROR(CheckDataFormat(stand_in.data_directory));
   ORRERY_ASSIGN_OR_RETURN(const RealOptions options, JoiningProcessOptions(settings, config));
-  ORRERY_ASSIGN_OR_RETURN(std::unique_ptr<RealProcess> process, RealProcess::Create(options));
+  ORRERY_ASSIGN_OR_RETURN(const std::unique_ptr<RealProcess> process, RealProcess::Create(options));
   ORRERY_RETURN_IF_ERROR(CheckDoorsAreFree(config, options));
   config.declared.is_encrypted = process->is_encrypted();
   const joining::JoinOptions join{.join = settings.join,
@@ -368,7 +374,8 @@ Result<joining::Place> FindOwnPlace(const StoreSettings& settings, const Status&
                                   .needs_root = config.requires_certificates,
                                   .refusal = refusal,
                                   .store = config.options,
-                                  .settings = OwnSettingsOf(config)};
+                                  .settings = OwnSettingsOf(config),
+                                  .host = std::string(config.placement.host())};
   joining::Place place;
   const Status status = process->RunFiber([&](Runtime& runtime) {
     RealDialer dialer(*process, DialerTlsOptionsOf(settings.cluster.cluster_tls, {.store = kAnyStore}));
@@ -377,9 +384,7 @@ Result<joining::Place> FindOwnPlace(const StoreSettings& settings, const Status&
     return Status::Ok();
   });
   if (status.ok() && !process->stop_requested()) return place;
-  const bool is_stopped = process->stop_requested();
-  DestroyWithin(milliseconds(200), std::move(process));  // Its end waits for name lookups under way.
-  if (is_stopped) return Status(StatusCode::kCancelled, "stopped by request");
+  if (process->stop_requested()) return Status(StatusCode::kCancelled, "stopped by request");
   return status.Wrap("data directory " + options.data_directory);
 }
 
@@ -404,7 +409,7 @@ Status RunStore(const StoreArguments& given, uint64_t& id) {
         if (!Joins(given)) {
           ORRERY_ASSIGN_OR_RETURN(settings, LoadStoreSettings(given));
         }
-        status = RunStoreOnce(settings.cluster, settings.arguments, sequence);
+        status = RunStoreOnce(settings, sequence);
         break;
       case StartSequence::Step::kPause:
         Print(stderr, "orrery: store {} starts again after {}\n", id, status.ToString());

@@ -65,7 +65,7 @@ Status ReadAdvertised(StoreArguments& arguments, int default_port) {
   }
   const HostPort parts = ParseAddress(arguments.address).value();
   if (arguments.listen_address.empty() && parts.host != "localhost" && !ParseNumericAddress(arguments.address).ok()) {
-    arguments.listen_address = "0.0.0.0:" + parts.port;
+    arguments.listen_address = "[::]:" + parts.port;
   }
   return Status::Ok();
 }

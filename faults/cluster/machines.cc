@@ -36,11 +36,13 @@ Machines::Machines(sim::World& world, const ClusterShape& shape, const ClusterSi
       cluster_(shape.founding.by_joining ? ClusterId() : site.id),
       joins_(shape.founding.by_joining) {
   for (const StoreId machine : site.machines) Add(machine, site.with_data.contains(machine));
+  for (uint32_t i = 0; joins_ && i < shape.stores; ++i) join_.push_back(AddressOf(site.machines[i]));
   world_.OnExit(std::bind_front(&Machines::OnExit, this));
 }
 
 void Machines::Add(StoreId machine, bool has_data) {
   machines_[machine].starts_as_new = !has_data;
+  machines_[machine].address = AddressOf(machine);
   if (std::ranges::count(world_.nodes(), NodeIdOf(machine)) > 0) return;
   world_.AddNode(NodeIdOf(machine), nullptr, {.encrypts = shape_.encrypted});
 }
@@ -120,7 +122,7 @@ bool Machines::IsSearching(StoreId machine) const {
 Result<joining::Greeting> Machines::GreetingAt(const std::string& address, NodeId caller) const {
   for (const auto& [machine, own] : machines_) {
     const NodeId node = NodeIdOf(machine);
-    if (AddressOf(machine) != address) continue;
+    if (AddressOf(machine) != address && !address.starts_with(world_.NameOf(node) + ":")) continue;
     if (!world_.IsUp(node) || world_.IsPaused(node)) break;
     if (!world_.Reachable(caller, node) || !world_.Reachable(node, caller)) break;
     if (!IsSearching(machine)) {
@@ -149,6 +151,7 @@ std::unique_ptr<Node> Machines::StartProcess(StoreId machine, Runtime& runtime) 
   }
   StoreConfig config = ConfigOf(shape_, site_, machine, own.step_boot, runtime.probes);
   config.cluster = cluster_;
+  config.address = own.address;
   config.start = own.starts_as_new ? StartMode::kNew : StartMode::kExisting;
   config.version_max = own.version_max;
   stray_settings_.Apply(machine, config);
@@ -174,7 +177,7 @@ std::unique_ptr<Node> Machines::StartSearch(StoreId machine, const StoreConfig& 
   world_.RunAs(NodeIdOf(machine), SearchIdOf(machine));
   ForgetAddresses(runtime.addresses);
   own.is_blank = !world_.DiskOf(NodeIdOf(machine)).Peek(kStoreIdentFile);
-  joining::JoinOptions options{.join = {},
+  joining::JoinOptions options{.join = join_,
                                .address = config.address,
                                .status_address = config.status_address,
                                .rejoins = site_.has_issued_ids,
@@ -182,13 +185,13 @@ std::unique_ptr<Node> Machines::StartSearch(StoreId machine, const StoreConfig& 
                                .refusal = own.sequence->refusal(),
                                .store = config.options,
                                .settings = OwnSettingsOf(config),
-                               .planned_id = site_.has_issued_ids ? StoreId() : machine};
+                               .planned_id = site_.has_issued_ids ? StoreId() : machine,
+                               .host = std::string(config.placement.host())};
   // Releases before 0.3.0 do not describe their replicas, so only an operator can say that a lost disk is dispensable.
   constexpr uint32_t kFirstDescribingVersion = 3;
   if (shape_.mixed_releases && shape_.founding.version < kFirstDescribingVersion && own.wipes > 0) {
     options.insisted = options.planned_id;
   }
-  for (uint32_t i = 0; i < shape_.stores; ++i) options.join.push_back(AddressOf(site_.machines[i]));
   return CreateDialingNode(
       runtime, *this, [this, &own, &runtime, options](joining::Dialer& dialer, RpcTransport& transport) {
         ORRERY_ASSIGN_OR_RETURN(joining::Place place, joining::FindPlace(runtime, dialer, transport, options));
@@ -218,8 +221,12 @@ std::unique_ptr<Node> Machines::StartStore(StoreId machine, StoreConfig config, 
     config.start = StartMode::kExisting;
     config.declared.origin.kind = StoreOrigin::Kind::kJoined;
     config.placement.members = own.place->known.drivers;
+    config.dialing.join = join_;
     ORRERY_PROBE(runtime.probes, "faults.store.started_by_joining");
   }
+  config.dialing.make_dialer = [this](Runtime& of, RpcClient& rpc) {
+    return std::make_unique<SimDialer>(*this, of, rpc);
+  };
   if (listeners_.on_start) listeners_.on_start(runtime, config);
   const sim::SimDisk& disk = world_.DiskOf(NodeIdOf(machine));
   own.sequence->BeforeStore(config, [&disk](const char* name) { return disk.Peek(name).has_value(); });

@@ -5,13 +5,15 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "faults/cluster/cluster_shape.h"
 #include "faults/cluster/stray_settings.h"
 #include "runtime/encryption/master_keys.h"
-#include "server/join/dialer.h"
 #include "server/join/directory.h"
 #include "server/node/start_sequence.h"
+#include "server/store/addresses/dialer.h"
 #include "sim/world.h"
 
 namespace orrery::faults {
@@ -70,6 +72,14 @@ class Machines {
   /// Nullopt if the disk has no identity, or a damaged one. May be called from within a turn.
   std::optional<StoreIdent> IdentOn(StoreId machine) const;
 
+  /// From its next start on, the machine advertises `address`, whose host needs a record in the world.
+  void Advertise(StoreId machine, std::string address) { machines_.at(machine).address = std::move(address); }
+  /// The address that it advertises from its next start on.
+  const std::string& AdvertisedBy(StoreId machine) const { return machines_.at(machine).address; }
+  /// Replaces --join for all later starts. By default it has the first addresses of the first machines.
+  void SetJoin(std::vector<std::string> join) { join_ = std::move(join); }
+  const sim::World& world() const { return world_; }
+
   /// While this is on, a store may imitate an earlier release at each start.
   void AllowOldReleases(bool allowed) { allows_old_releases_ = allowed; }
   bool RanOldRelease(StoreId machine) const { return machines_.at(machine).version_max < kClusterVersion; }
@@ -84,11 +94,13 @@ class Machines {
   bool IsSearching(StoreId machine) const;
   /// Whether its last process has ended because the cluster refuses its directory.
   bool IsRefused(StoreId machine) const { return machines_.at(machine).is_refused; }
-  /// What the process `caller` learns by connecting to `address`. May be called from within a turn.
+  /// What the process `caller` learns by connecting to `address`, whose host has no record in the world. May be called
+  /// from within a turn.
   Result<joining::Greeting> GreetingAt(const std::string& address, NodeId caller) const;
 
  private:
   struct Machine {
+    std::string address;
     bool is_claimed = false;  ///< Its node has the factory of this cluster.
     bool is_held_down = false;
     bool is_gone = false;
@@ -117,6 +129,7 @@ class Machines {
   Listeners listeners_;
   ClusterId cluster_;
   bool joins_;
+  std::vector<std::string> join_;
   bool allows_old_releases_ = false;
   StraySettings stray_settings_{shape_};
   std::map<StoreId, Machine> machines_;

@@ -1,6 +1,10 @@
 #include "faults/cluster/sim_dialer.h"
 
+#include <algorithm>
+
 #include "faults/cluster/machines.h"
+#include "runtime/base/probe.h"
+#include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/process.h"
@@ -33,9 +37,31 @@ class DialingNode final : public Node {
 
 }  // namespace
 
-Result<joining::Greeting> SimDialer::Greet(const std::string& address, Deadline /*deadline*/) {
+Result<std::vector<std::string>> SimDialer::Resolve(const std::string& address, Deadline deadline) {
+  const sim::World& world = machines_.world();
+  if (world.names().Find(address) == nullptr) return std::vector{address};
+  Runtime& runtime = line_.runtime;
+  const Instant answered_at = runtime.clock.Now() + world.names().Find(address)->delay;
+  runtime.scheduler.SleepUntil(std::min(answered_at, deadline.at()));
+  if (answered_at > deadline.at()) {
+    ORRERY_PROBE(runtime.probes, "faults.names.silent");
+    return Status(StatusCode::kUnavailable, "the name server does not answer");
+  }
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<NodeId> machines,
+                          world.names().Find(address)->AnswerFor(world.MachineOf(runtime.network.self().node)));
+  std::vector<std::string> numeric;
+  numeric.reserve(machines.size());
+  for (const NodeId machine : machines) numeric.push_back(world.NameOf(machine) + address.substr(address.rfind(':')));
+  return numeric;
+}
+
+Result<joining::Greeting> SimDialer::Greet(const std::string& address, Deadline deadline) {
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<std::string> numeric, Resolve(address, deadline));
   line_.runtime.scheduler.SleepFor(milliseconds(1));
-  Result<joining::Greeting> greeting = machines_.GreetingAt(address, line_.runtime.network.self().node);
+  Result<joining::Greeting> greeting = Status(StatusCode::kUnavailable, "no answer");
+  for (const std::string& each : numeric) {
+    if (!greeting.ok()) greeting = machines_.GreetingAt(each, line_.runtime.network.self().node);
+  }
   line_.runtime.scheduler.SleepFor(milliseconds(1));
   return greeting;
 }

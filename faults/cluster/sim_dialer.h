@@ -2,9 +2,11 @@
 
 #include <functional>
 #include <memory>
+#include <string>
+#include <vector>
 
 #include "runtime/node.h"
-#include "server/join/dialer.h"
+#include "server/store/addresses/dialer.h"
 
 namespace orrery {
 class RpcTransport;
@@ -14,12 +16,14 @@ namespace orrery::faults {
 
 class Machines;
 
-/// Greets the machines of one simulated cluster. All lines share the network of its process.
+/// Greets the machines of one simulated cluster. All lines share the network of its process. A name that
+/// has a record in the world resolves to the names of the machines' nodes, which stand for numeric addresses.
 class SimDialer final : public joining::Dialer {
  public:
   /// The arguments outlive it.
   SimDialer(const Machines& machines, Runtime& runtime, RpcClient& rpc) : machines_(machines), line_{runtime, rpc} {}
 
+  Result<std::vector<std::string>> Resolve(const std::string& address, Deadline deadline) override;
   Result<joining::Greeting> Greet(const std::string& address, Deadline deadline) override;
   Result<joining::ClusterLine> LineTo(ClusterId /*cluster*/) override { return line_; }
 

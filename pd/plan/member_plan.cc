@@ -64,7 +64,7 @@ class PdMemberPlanner {
 
   bool IsFit(const StoreView& store) const {
     return store.record.state == StoreState::kUp && store.silent < kNewcomerHeardWithin && !store.report.disk_slow &&
-           store.report.leader_rank < kLowSpaceRank;
+           !store.report.address_in_doubt && store.report.leader_rank < kLowSpaceRank;
   }
 
   bool SharesHost(StoreId a, StoreId b) const {

@@ -140,6 +140,7 @@ class Rehearsal {
     if (store == nullptr || store->record.state != StoreState::kUp) return "only a store that is up gets a replica";
     const StoreReport& own = store->report;
     if (store->silent >= view_.config().silent_after || own.disk_slow) return "a silent or slow store gets no replica";
+    if (own.address_in_doubt) return "a store whose address is in doubt gets no replica";
     const auto used = static_cast<double>(own.capacity_bytes - std::min(own.free_bytes, own.capacity_bytes));
     const bool is_full = used > static_cast<double>(own.capacity_bytes) * view_.config().full_percent / 100;
     if (own.space >= SpaceLevel::kCritical || (is_full && !own.refilling)) return "a full store gets no replica";

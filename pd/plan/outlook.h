@@ -24,6 +24,7 @@ struct StoreOutlook {
   bool is_full = false;
   bool is_slow = false;       ///< Its disk.
   bool is_low = false;        ///< Its disk is nearly full.
+  bool is_in_doubt = false;   ///< As StoreReport::address_in_doubt.
   uint32_t leader_rank = 0;   ///< api/pd/leader_rank.h.
   bool is_outranked = false;  ///< A store that could lead has a lower one.
   /// Bytes that it may take before it is full, with what is on its way there.
@@ -37,7 +38,7 @@ struct StoreOutlook {
   uint32_t sending = 0;   ///< and that it sends, as leader.
 
   bool MayLead() const { return is_up && is_heard && !is_slow; }
-  bool MayReceive() const { return MayLead() && !is_full; }
+  bool MayReceive() const { return MayLead() && !is_full && !is_in_doubt; }
   bool HasRoomFor(const RegionReport& report) const { return room >= static_cast<double>(report.size_bytes); }
   /// Whether it should be given leaderships.
   bool TakesLeaders() const { return MayLead() && !is_low && !is_outranked; }

@@ -26,6 +26,7 @@ const char* Obstacle(const Outlook& outlook, const RegionReport& report, const s
   if (!store.is_up) return "is draining";
   if (!store.is_heard) return "is silent";
   if (store.is_slow) return "has a slow disk";
+  if (store.is_in_doubt) return "has an address that other stores have not reached";
   if (outlook.SharesHost(store, staying)) return "is on the host of another replica";
   if (filling == Filling::kRefill && MayRefill(outlook, report, store)) return nullptr;
   return store.is_full || (member == nullptr && !store.HasRoomFor(report)) ? "is full" : nullptr;

@@ -69,6 +69,25 @@ TEST_CASE("Planner: a missing replica without another place fills a refilling st
   CHECK(steps_with(70, true) == StepList{AddLearner(On(4)), Promote(On(4))});
 }
 
+TEST_CASE("Planner: a store whose address is in doubt gets no replica, for a repair or for balance") {
+  ViewBuilder cluster;
+  cluster.Store(1).Store(2).Store(3).Store(4);
+  for (uint64_t region = 2; region < 30; ++region) cluster.Region(region, {1, 2, 3});
+  const auto fills_fourth = [&] {
+    return std::ranges::any_of(MakePlan(cluster.view, {}).start,
+                               [](const Operator& what) { return what.steps.front() == AddLearner(On(4)); });
+  };
+  CHECK(fills_fourth());
+  REQUIRE(cluster.view.HearStore({.life = On(4), .address_in_doubt = true}).ok());
+  CHECK_FALSE(fills_fourth());
+
+  ViewBuilder small;
+  small.Store(1).Store(2).Store(3).Region(2, {1, 2});
+  REQUIRE(small.view.HearStore({.life = On(3), .address_in_doubt = true}).ok());
+  CHECK(Steps(small, 2).empty());
+  CHECK(Says(small, 2, "has an address that other stores have not reached"));
+}
+
 TEST_CASE("Planner: a repair does not wait for a split that was asked for") {
   ViewBuilder cluster;
   cluster.Store(1).Store(2).Store(3).Region(2, {1, 2});

@@ -12,6 +12,7 @@
 #include "api/kv_api.h"
 #include "api/protocol/http/health_pages.h"
 #include "api/protocol/http/http_door.h"
+#include "runtime/address_book.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
@@ -23,6 +24,7 @@
 #include "runtime/runtime.h"
 #include "server/join/founding_mark.h"
 #include "server/join/id_choice.h"
+#include "server/store/addresses/address_check.h"
 #include "storage/store_directory.h"
 
 namespace orrery::joining {
@@ -31,18 +33,7 @@ namespace {
 constexpr Duration kGreetingPatience = seconds(3);
 /// A store that has its identity greets only to learn of moves, which must not delay its start.
 constexpr Duration kRestartGreetingPatience = milliseconds(500);
-constexpr Duration kGreetingGrace = milliseconds(200);
 constexpr Duration kSearchPause = milliseconds(500);
-
-std::vector<StoreAddress> StoresAmong(const std::vector<std::string>& addresses,
-                                      const std::vector<Result<Greeting>>& greetings, ClusterId cluster) {
-  std::vector<StoreAddress> stores;
-  for (size_t i = 0; i < addresses.size(); ++i) {
-    if (!greetings[i].ok() || greetings[i]->cluster != cluster) continue;
-    stores.push_back({.store = greetings[i]->store(), .address = addresses[i]});
-  }
-  return stores;
-}
 
 class PlaceSearch {
  public:
@@ -184,10 +175,36 @@ class PlaceSearch {
                     options_.address, there.ok() ? "another one answers there" : there.status().message())};
   }
 
+  /// An address may lead to this process only on its own machine. `greeted` are the stores that are known to run.
+  Status CheckOthersConnect(const ClusterLine& line, const std::vector<StoreAddress>& greeted) {
+    constexpr size_t kCheckersAtOnce = 3;
+    std::vector<StoreId> first;
+    std::vector<StoreId> more;
+    for (const auto& [node, address] : line.runtime.addresses.all()) {
+      const StoreId store(node.value());
+      const bool is_first =
+          first.size() < kCheckersAtOnce && std::ranges::count(greeted, store, &StoreAddress::store) > 0;
+      if (is_first) first.push_back(store);
+      if (!is_first && more.size() < kCheckersAtOnce && address != options_.address) more.push_back(store);
+    }
+    clusterpb::CheckAddressRequest request;
+    request.set_address(options_.address);
+    request.set_node(runtime_.network.self().node.value());
+    request.set_blank(true);
+    request.set_host(options_.host);
+    const AddressTally tally = AskCheckers(line, request, first, more).own;
+    if (!tally.is_failure()) return Status::Ok();
+    ORRERY_PROBE(runtime_.probes, "server.join.address_refused");
+    return {StatusCode::kUnavailable,
+            fmt::format("other stores cannot connect to --advertise {} ({}): give the name or address by which they "
+                        "reach this machine, or open the port",
+                        options_.address, tally.problem)};
+  }
+
   Result<Place> AskForPlace() {
     if (!options_.insisted.valid()) ORRERY_RETURN_IF_ERROR(CheckOwnAddress());
     const auto greetings = GreetAll(runtime_, dialer_, options_.join, In(kGreetingPatience), kGreetingGrace);
-    const Result<ClusterId> cluster = CommonCluster(options_.join, greetings);
+    const Result<ClusterId> cluster = CommonCluster(greetings);
     if (!cluster.ok()) return Status(StatusCode::kUnavailable, "--join: " + std::string(cluster.status().message()));
     if (!cluster->valid()) {
       const char* const remedy = IsAnyRefused(greetings)
@@ -196,15 +213,16 @@ class PlaceSearch {
                                        "check --join and that the data directory is mounted";
       return Status(StatusCode::kUnavailable,
                     fmt::format("the data directory is empty, and --join leads to no founded cluster ({}): {}",
-                                DescribeAbsentees(options_.join, greetings).substr(2), remedy));
+                                DescribeAbsentees(greetings).substr(2), remedy));
     }
     seen_ = *cluster;
-    const std::vector<StoreAddress> stores = StoresAmong(options_.join, greetings, *cluster);
+    const std::vector<StoreAddress> stores = StoresAmong(greetings, *cluster);
     ORRERY_ASSIGN_OR_RETURN(const ClusterLine line, dialer_.LineTo(*cluster));
     IdChoice choice(line, *cluster, stores, options_.address);
     ORRERY_RETURN_IF_ERROR(choice.Look());
     ORRERY_RETURN_IF_ERROR(choice.CheckSettings(options_.settings));
     if (options_.insisted.valid()) return Insist(choice);
+    ORRERY_RETURN_IF_ERROR(CheckOthersConnect(line, stores));
     ORRERY_ASSIGN_OR_RETURN(const StoreId store, ChooseId(choice));
     return choice.PlaceOf(store);
   }
@@ -247,7 +265,7 @@ class PlaceSearch {
     const bool asks_again = place.IsProvisional() && !options_.insisted.valid();
     if (options_.refusal.ok() && !asks_again) {
       ORRERY_RETURN_IF_ERROR(LearnOfMoves(place));
-      return place.known.stores.empty() ? AwaitAnyStore(place) : place;
+      return place;
     }
     return Await([&]() -> Result<Place> {
       ORRERY_RETURN_IF_ERROR(LearnOfMoves(place));
@@ -265,30 +283,18 @@ class PlaceSearch {
     });
   }
 
-  /// For a directory whose file CLUSTER is missing or damaged. Unless its replicas name other stores, it could never
-  /// find the placement driver.
-  Result<Place> AwaitAnyStore(Place place) {
-    if (options_.join == std::vector{options_.address}) return place;
-    if (HoldsReplicas(place).value_or(true)) return place;  // The store itself deals with an engine that is damaged.
-    return Await([&]() -> Result<Place> {
-      ORRERY_RETURN_IF_ERROR(LearnOfMoves(place));
-      if (!place.known.stores.empty()) return place;
-      return Status(StatusCode::kUnavailable, "this directory names no other store, and none answers at --join");
-    });
-  }
-
   /// The file CLUSTER may be older than any store's address.
   Status LearnOfMoves(Place& place) {
     std::vector<std::string> others = options_.join;
     std::erase(others, options_.address);
     const auto greetings = GreetAll(runtime_, dialer_, others, In(kRestartGreetingPatience), kGreetingGrace);
-    const std::vector<StoreAddress> stores = StoresAmong(others, greetings, place.cluster);
+    const std::vector<StoreAddress> stores = StoresAmong(greetings, place.cluster);
     for (const StoreAddress& each : stores) {
       if (each.store != place.store) place.SetAddress(each.store, each.address);
     }
-    const ClusterId foreign = CommonCluster(others, greetings).value_or(ClusterId());
+    const ClusterId foreign = CommonCluster(greetings).value_or(ClusterId());
     // One wrong address among several must not keep a cluster from restarting.
-    if (!stores.empty() || !foreign.valid() || 2 * StoresAmong(others, greetings, foreign).size() <= others.size()) {
+    if (!stores.empty() || !foreign.valid() || 2 * StoresAmong(greetings, foreign).size() <= greetings.size()) {
       return Status::Ok();
     }
     return {

@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "api/pd/shared_settings.h"
-#include "server/join/dialer.h"
 #include "server/join/directory.h"
+#include "server/store/addresses/dialer.h"
 #include "server/store_config.h"
 
 namespace orrery {
@@ -29,6 +29,7 @@ struct JoinOptions {
   SettingMap settings = {};  ///< The store's own. A directory gets no id unless they meet the cluster's requirements.
   /// For simulations, which name their stores in advance. If it is valid, it takes the place of a newly issued id.
   StoreId planned_id = {};
+  std::string host = {};  ///< The value of its label `host`; empty if it has none.
 };
 
 /// Finds the cluster and the id of the store in the runtime's data directory, and leaves the directory so that

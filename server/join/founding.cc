@@ -91,11 +91,11 @@ class EndpointSurvey {
 
   Status Run(const std::vector<std::string>& endpoints) {
     const auto greetings = GreetAll(runtime_, dialer_, endpoints, Soon(), kEndpointPatience);
-    for (size_t i = 0; i < endpoints.size(); ++i) {
-      if (!greetings[i].ok()) return Unreachable(endpoints[i], greetings[i].status());
-      states_.push_back({.endpoint = endpoints[i], .greeting = *greetings[i]});
+    for (const auto& [endpoint, greeting] : greetings) {
+      if (!greeting.ok()) return Unreachable(endpoint, greeting.status());
+      states_.push_back({.endpoint = endpoint, .greeting = *greeting});
     }
-    ORRERY_ASSIGN_OR_RETURN(cluster_, CommonCluster(endpoints, greetings));
+    ORRERY_ASSIGN_OR_RETURN(cluster_, CommonCluster(greetings));
     // Stores last: if one holds no data, then it held none when the others were found blank.
     for (const bool blank : {true, false}) {
       for (EndpointState& state : states_) {
@@ -184,6 +184,7 @@ class Founding {
     const auto adopted = std::ranges::find_if(states, &EndpointState::is_adopted);
     const std::vector<StoreAddress> founders =
         adopted == states.end() ? std::vector<StoreAddress>() : FoundersOf(adopted->answer.founders());
+    result_.endpoints = states.size();
     const bool all_adopted = !founders.empty() && std::ranges::all_of(founders, [&](const StoreAddress& founder) {
       const EndpointState* state = survey.Advertising(founder.address);
       return state != nullptr && state->is_adopted();

@@ -1,9 +1,10 @@
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <vector>
 
-#include "server/join/dialer.h"
+#include "server/store/addresses/dialer.h"
 
 namespace orrery {
 class AdminClient;
@@ -39,9 +40,11 @@ struct FoundedCluster {
   ClusterId cluster;
   bool existed = false;       ///< It had been founded, to the end, before this call.
   Status not_finalized = {};  ///< Why a new cluster has kept version 1 although it was to be finalized.
+  size_t endpoints = 0;       ///< The number of processes that the endpoints lead to.
 };
 /// Makes a cluster of the blank processes at the first three of `endpoints`, or completes a founding that was begun
 /// there. It needs an answer from every endpoint, and adopts nobody if one of them holds data or has joined a cluster.
+/// A name stands for all processes at its addresses, as in GreetAll.
 ///
 /// kConflict, kWrongTarget and kInvalidArgument say what the operator must change. Other errors mean that `deadline`
 /// passed, and say what was awaited. Requires: `endpoints` are distinct and not empty.

@@ -5,8 +5,8 @@
 
 #include "api/pd/shared_settings.h"
 #include "client/pd_client.h"
-#include "server/join/dialer.h"
 #include "server/join/directory.h"
+#include "server/store/addresses/dialer.h"
 
 namespace orrery::joining {
 

@@ -205,6 +205,7 @@ std::optional<DriverPlacement> StoreServices::MakeDriver() {
                                                                               .disk = disk_,
                                                                               .space = space_,
                                                                               .fitness = fitness_,
+                                                                              .links = data_.links().table(),
                                                                               .loads = data_.traffic().loads()});
 }
 

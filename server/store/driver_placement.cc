@@ -1,5 +1,6 @@
 #include "server/store/driver_placement.h"
 
+#include "api/known_methods.h"
 #include "runtime/address_book.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -8,6 +9,7 @@
 #include "runtime/log.h"
 #include "runtime/offload.h"
 #include "runtime/runtime.h"
+#include "server/store/addresses/join_greeter.h"
 #include "server/store/merge_service.h"
 #include "server/store/static_placement.h"
 
@@ -43,7 +45,10 @@ DriverPlacement::DriverPlacement(const Parts& parts)
       pd_(parts.runtime, parts.rpc, parts.hint.members),
       keyspaces_(
           {.runtime = parts.runtime, .leader = parts.leader, .rpc = parts.rpc, .self = parts.store.parts().self.store}),
-      service_(parts.leader, parts.etcd, keyspaces_, parts.store, pd_) {
+      service_(parts.leader, parts.etcd, keyspaces_, parts.store, pd_),
+      dialer_(parts.config.dialing.make_dialer ? parts.config.dialing.make_dialer(parts.runtime, parts.rpc) : nullptr),
+      address_service_(
+          {.runtime = parts.runtime, .config = parts.config, .links = parts.links, .dialer = dialer_.get()}) {
   pd_.Learn(parts.hint.known.drivers);
 }
 
@@ -51,10 +56,25 @@ void DriverPlacement::RegisterAt(RpcServer& server) {
   service_.RegisterAt(server);
   service_.RegisterClusterMethods(server);
   ServeMerges(server, parts_.store);
+  address_service_.RegisterAt(server);
+}
+
+void DriverPlacement::WatchAddresses() {
+  if (dialer_ == nullptr) return;
+  if (!parts_.config.dialing.join.empty())
+    greeter_ = GreetWhilePdIsSilent(parts_.runtime, parts_.config, *dialer_, pd_);
+  if (!KnowsMethod(parts_.config.version_max, ClusterMethod::kCheckAddress)) return;
+  address_watch_.emplace(AddressWatch::Parts{.runtime = parts_.runtime,
+                                             .config = parts_.config,
+                                             .rpc = parts_.rpc,
+                                             .pd = pd_,
+                                             .links = parts_.links,
+                                             .verdicts = parts_.fitness.addresses()});
 }
 
 void DriverPlacement::Start() {
   keyspaces_.Start();
+  WatchAddresses();
   if (const PlacementConfig& placement = parts_.config.placement; placement.plans) {
     members_.emplace(PdMemberKeeper::Parts{.runtime = parts_.runtime,
                                            .store = parts_.store,

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -8,6 +9,8 @@
 #include "pd/service/pd_service.h"
 #include "runtime/fiber/task.h"
 #include "runtime/rpc/rpc_client.h"
+#include "server/store/addresses/address_service.h"
+#include "server/store/addresses/address_watch.h"
 #include "server/store/known_cluster.h"
 #include "server/store/pd_member_keeper.h"
 #include "server/store/store_agent.h"
@@ -43,7 +46,8 @@ class DriverPlacement {
     SettingsKeeper& settings;
     const DiskWatch& disk;
     const SpaceWatch& space;
-    const StoreFitness& fitness;
+    StoreFitness& fitness;
+    const LinkTable& links;
     LoadMeter& loads;
   };
 
@@ -64,6 +68,7 @@ class DriverPlacement {
 
  private:
   void FollowTime();
+  void WatchAddresses();
 
   Parts parts_;
   PdClient pd_;
@@ -74,6 +79,10 @@ class DriverPlacement {
   std::optional<PdMemberKeeper> members_;  ///< Present only if this process plans placement.
   Task settings_follower_;
   Task clock_;
+  std::unique_ptr<joining::Dialer> dialer_;  ///< Null if the configuration makes none.
+  AddressService address_service_;
+  std::optional<AddressWatch> address_watch_;
+  Task greeter_;
 };
 
 }  // namespace orrery

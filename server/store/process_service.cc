@@ -83,6 +83,7 @@ clusterpb::Activity ProcessService::DescribeActivity() const {
   activity.set_compaction_bytes(backlog.compaction_bytes);
   activity.set_writes_throttled(WriteWindow(backlog, parts_.config.options) <
                                 parts_.config.options.write_bytes_max / 4);
+  parts_.fitness.addresses().Describe(activity);
   parts_.describe_damage(activity);
   return activity;
 }

@@ -200,6 +200,8 @@ void StoreAgent::ReportStore() {
                      .disk_slow = parts_.disk.slow(),
                      .leader_rank = parts_.fitness.rank()};
   parts_.space.Describe(report);
+  const AddressVerdicts& addresses = parts_.fitness.addresses();
+  report.address_in_doubt = addresses.is_unreachable() || (addresses.is_unchecked() && share.replicas == 0);
   const Duration window = parts_.config.options.load_window;
   for (RegionLoad& load : parts_.loads.Take(parts_.runtime.clock.Now(), window, kReportedLoadsMax)) {
     const auto last = reported_.find(load.region);

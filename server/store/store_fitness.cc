@@ -62,6 +62,7 @@ void StoreFitness::RegisterAt(RpcServer& server) {
 }
 
 uint32_t StoreFitness::lasting_rank() const {
+  if (addresses_.is_unreachable()) return kUnreachableRank;
   if (parts_.directory.damage()) return kDamagedRank;
   if (in_maintenance_) return kMaintenanceRank;
   return slow_.slowness() != clusterpb::Fitness::NOT_SLOW ? kSlowRank : ZoneRank(parts_.config.placement);
@@ -82,7 +83,16 @@ clusterpb::Fitness StoreFitness::Describe() const {
   fitness.set_disk_slow(parts_.disk.slow());
   fitness.set_maintenance(in_maintenance_);
   fitness.set_damaged(parts_.directory.damage().has_value());
+  fitness.set_unreachable(addresses_.is_unreachable());
   return fitness;
+}
+
+std::string StoreFitness::AddressProblem() const {
+  const std::string& address = parts_.config.address;
+  if (addresses_.is_unchecked()) return "other stores have yet to check the address " + address;
+  const auto is_better_off = [](const clusterpb::Fitness& other) { return !other.unreachable(); };
+  if (!addresses_.is_unreachable() || !parts_.links.AnyReachable(is_better_off)) return "";
+  return "other stores cannot connect to " + address + " (" + addresses_.Problem() + ")";
 }
 
 void StoreFitness::Update(Duration passed) {

@@ -1,8 +1,11 @@
 #pragma once
 
+#include <string>
+
 #include "api/pd/leader_rank.h"
 #include "runtime/fiber/mutex.h"
 #include "runtime/fiber/task.h"
+#include "server/store/addresses/address_verdicts.h"
 #include "server/store/slow_verdict.h"
 #include "server/store_config.h"
 
@@ -47,6 +50,12 @@ class StoreFitness {
   bool in_maintenance() const { return in_maintenance_; }
   clusterpb::Fitness Describe() const;
 
+  const AddressVerdicts& addresses() const { return addresses_; }
+  AddressVerdicts& addresses() { return addresses_; }
+  /// Says why the store's address keeps it from counting as caught up; empty if it does not. If no store is better off,
+  /// being unreachable does not count, so that a failure of all names does not take every store out of service.
+  std::string AddressProblem() const;
+
  private:
   void Update(Duration passed);
   Status SetMaintenance(ByteView request);
@@ -54,6 +63,7 @@ class StoreFitness {
   const Parts parts_;
   bool in_maintenance_;
   SlowVerdict slow_;
+  AddressVerdicts addresses_;
   Mutex switching_;
   Task loop_;
 };

@@ -62,6 +62,7 @@ std::map<RpcMethod, std::string> UngeneratedMethods() {
       {ClusterMethod::kRegisterStore, between_stores},
       {ClusterMethod::kReportStore, between_stores},
       {ClusterMethod::kReportRegions, between_stores},
+      {ClusterMethod::kCheckAddress, between_stores},
       {ClusterMethod::kSpace, between_stores},
       {ClusterMethod::kMerge, between_stores},
       {ClusterMethod::kForward, between_stores},

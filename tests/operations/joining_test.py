@@ -257,7 +257,7 @@ class Directories(JoiningCase):
             stop(self.processes[machine], 0)
         (self.data(3) / "CLUSTER").unlink()
         self.boot(3)
-        self.await_reason(3, "names no other store")
+        self.await_reason(3, "no reachable leader")
         for machine in range(3):
             self.boot(machine)
         self.await_caught_up(3)

@@ -324,6 +324,7 @@ Samples StoreSamples() {
       {ClusterMethod::kForward, ForwardedPutSample},
       {ClusterMethod::kHistory, Fixed()},
       {ClusterMethod::kStateHash, Text<clusterpb::StateHashRequest>("region: 2")},
+      {ClusterMethod::kCheckAddress, Text<clusterpb::CheckAddressRequest>("address: 'store1:1' node: 1")},
       {ClusterMethod::kAdopt, Fixed(Message<clusterpb::AdoptRequest>(adoption).bytes), kUninitialised},
       {RedisMethod::kTell, Fixed(RedisRelayMessage{.sender = 1, .sequence = 1, .message = message}.Encode())},
       {RedisMethod::kPushes, Fixed(RedisPushes().Encode())},
