@@ -45,7 +45,7 @@ orrery_library(orrery_faults
     invariants/disk_invariants.cc invariants/invariant_list.cc invariants/stop_permit_invariant.cc
     history/application.cc history/archivist.cc history/feed_copy.cc history/history_drill.cc history/lineage.cc
     history/staying_client.cc
-    joining/joined_cluster.cc joining/joining_drill.cc
+    joining/drill_names.cc joining/joined_cluster.cc joining/joining_drill.cc
     recovery/backup_drill.cc recovery/offline_tool.cc recovery/later_cluster.cc recovery/recovery_drill.cc
     recovery/write_ledger.cc
     run/client_runner.cc run/client_setup.cc run/liveness_phases.cc run/determinism.cc run/findings.cc

@@ -152,6 +152,17 @@ bool JoinedCluster::HoldsDriver(size_t machine) {
   return store != nullptr && store->peers().contains(kPdRegion);
 }
 
+bool JoinedCluster::Leads(size_t machine) {
+  const Store* const store = RunningStore(machine);
+  return store != nullptr &&
+         std::ranges::any_of(store->peers(), [](const auto& each) { return each.second->is_leader(); });
+}
+
+bool JoinedCluster::CountsAsUnreachable(size_t machine) {
+  if (RunningStore(machine) == nullptr) return false;
+  return LayersOf(*world_.NodeOf(NodeOf(machine)))->services.fitness().addresses().is_unreachable();
+}
+
 std::set<JoinedCluster::Life> JoinedCluster::RunningLives() {
   std::set<Life> lives;
   for (size_t i = 0; i < kCount; ++i) {
@@ -197,6 +208,7 @@ bool JoinedCluster::Run(Duration span, const std::function<bool()>& until) {
     world_.Schedule(world_.Now() + tick, "joining/supervisor", [] {});  // Time passes even if every machine is off.
     if (std::optional<Failure> failure = cluster_.RunChecked(tick, nullptr)) Fail(*std::move(failure));
     CheckFounders();
+    CheckAddresses();
     for (size_t i = 0; i < kCount && !failure_; ++i) Supervise(i);
   }
   return false;
@@ -274,6 +286,15 @@ void JoinedCluster::CheckFounders() {
           {sim::ExitCode::kSafety, "joining-second-cluster", "initialised",
            fmt::format("two directories of store {} have each founded a placement driver", member.life.store.value())});
     }
+  }
+}
+
+void JoinedCluster::CheckAddresses() {
+  for (size_t i = 0; i < kCount; ++i) {
+    if (is_misaddressed_[i] || !CountsAsUnreachable(i)) continue;
+    Fail({sim::ExitCode::kSafety, "joining-wrong-address", "blamed",
+          fmt::format("store {} counts as unreachable, although {} is its address", StoreOn(i).value(),
+                      AdvertisedBy(i))});
   }
 }
 

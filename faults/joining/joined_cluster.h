@@ -36,7 +36,10 @@ class JoinedCluster {
   /// Its name in the SimCluster, which is no store's id.
   static StoreId NameOf(size_t machine);
   static NodeId NodeOf(size_t machine) { return NodeIdOf(NameOf(machine)); }
+  /// The address that it advertises at first.
   static std::string AddressOf(size_t machine);
+  /// The address that it advertises from its next start on.
+  const std::string& AdvertisedBy(size_t machine) { return cluster_.machines().AdvertisedBy(NameOf(machine)); }
   /// Of the first `count` machines.
   static std::vector<std::string> Addresses(size_t count);
 
@@ -56,6 +59,12 @@ class JoinedCluster {
   bool IsRegistered(size_t machine);
   /// Whether its store runs, and has a replica of the placement driver.
   bool HoldsDriver(size_t machine);
+  /// Whether its store runs, and leads a region or the placement driver.
+  bool Leads(size_t machine);
+  /// Whether its store runs, and has concluded that other stores cannot connect to it.
+  bool CountsAsUnreachable(size_t machine);
+  /// Says whether the script has given the machine a wrong address. Any other must never count as unreachable.
+  void SetMisaddressed(size_t machine, bool is_wrong) { is_misaddressed_[machine] = is_wrong; }
   /// The store that it has started on its present disk; invalid if none.
   StoreId StoreOn(size_t machine) { return cluster_.machines().JoinedAs(NameOf(machine)); }
   /// Where the machine answers health checks.
@@ -93,11 +102,13 @@ class JoinedCluster {
   void CheckPlace(StoreId machine, const joining::Place& place);
   void CheckReplacement(StoreLife life);
   void CheckFounders();
+  void CheckAddresses();
 
   sim::World& world_;
   Random random_;
   SimCluster cluster_;
   std::array<bool, kCount> is_on_{};
+  std::array<bool, kCount> is_misaddressed_{};
   std::array<std::optional<Duration>, kCount> restart_at_;  ///< Of a machine that the supervisor has found down.
   std::array<std::optional<Status>, kSlots> results_;
   ClusterId initialised_;  ///< Invalid until a founder has a replica.

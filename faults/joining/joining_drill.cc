@@ -49,6 +49,7 @@ JoiningDrill::JoiningDrill(SimCluster& earlier, Random random)
     : world_(earlier.world()),
       random_(random),
       machines_(world_, earlier.shape(), random.Split("machines"), &earlier),
+      names_(world_, machines_, random.Split("names")),
       hidden_(JoinedCluster::kCount),
       replaced_(JoinedCluster::kCount) {
   for (const NodeId node : world_.nodes()) world_.Crash(node, sim::CrashKind::kProcessKill);
@@ -64,7 +65,8 @@ std::optional<Failure> JoiningDrill::Run(Duration patience) {
     if (!Settle("join")) return machines_.failure();
     goes_on = choice < 2 ? HideDisks(random) : choice == 2 ? RemoveAndRejoin(random) : RestartInTurn(random);
   }
-  if (goes_on && TryReplacedDisks(random_.Split("return")) && JudgeWrites())
+  if (goes_on && TryReplacedDisks(random_.Split("return")) && ChangeAddresses(random_.Split("addresses")) &&
+      JudgeWrites())
     ORRERY_PROBE(world_.probes(), "faults.joining.finished");
   return machines_.failure();
 }
@@ -73,6 +75,7 @@ std::optional<Failure> JoiningDrill::Run(Duration patience) {
 
 bool JoiningDrill::Found(Random random) {
   const size_t count = kFounders + random.Below(JoinedCluster::kCount - kFounders + 1);
+  names_.Share(count);
   for (size_t i = 0; i < count; ++i) machines_.SwitchOn(i);
   for (size_t i = 0; i < kFounders; ++i) {
     if (random.Chance(0.2)) machines_.LosePowerAtMutation(i, 1 + random.Below(16));
@@ -86,7 +89,7 @@ bool JoiningDrill::Found(Random random) {
                   [&] { return awaits_adoption && world_.SightingOf("server.join.adopted").count > adopted; });
     DisturbFounding(random);
   }
-  world_.HealNetwork();
+  Heal();
   for (size_t i = 0; i < count; ++i) Unhide(i);
   const auto init = [count](Runtime& runtime, joining::Dialer& dialer) {
     return joining::FoundCluster(runtime, dialer, JoinedCluster::Addresses(count), true, CommandDeadline(runtime))
@@ -109,7 +112,7 @@ void JoiningDrill::DisturbFounding(Random& random) {
     case 2: return machines_.Interrupt(slot);
     case 3: machines_.SwitchOff(machine, sim::CrashKind::kPowerLoss); return machines_.SwitchOn(machine);
     case 4: return Partition(random);
-    case 5: return world_.HealNetwork();
+    case 5: return Heal();
     default: return !hidden_[machine] ? Hide(machine, random) : Unhide(machine);
   }
 }
@@ -117,6 +120,7 @@ void JoiningDrill::DisturbFounding(Random& random) {
 void JoiningDrill::StartInit(size_t slot, Random& random) {
   std::vector<std::string> endpoints = JoinedCluster::Addresses(MachinesOn());
   std::swap(endpoints[0], endpoints[random.Below(kFounders)]);
+  if (random.Chance(0.3)) endpoints = {DrillNames::kShared};
   machines_.Start(slot, [endpoints](Runtime& runtime, joining::Dialer& dialer) {
     return joining::FoundCluster(runtime, dialer, endpoints, true, CommandDeadline(runtime)).status();
   });
@@ -205,7 +209,7 @@ bool JoiningDrill::HideDisks(Random random) {
   if (random.Chance(0.7)) StartInit(0, random);
   if (random.Chance(0.3)) Partition(random);
   machines_.Run(milliseconds(random.Between(2000, 10'000)));
-  world_.HealNetwork();
+  Heal();
   machines_.Interrupt(0);
   for (const size_t machine : victims) Unhide(machine);
   return Settle("unhide");
@@ -222,7 +226,7 @@ bool JoiningDrill::TryReplacedDisks(Random random) {
     if (random.Chance(0.5)) {
       Partition(random);
       machines_.Run(milliseconds(random.Between(0, 6000)));
-      world_.HealNetwork();
+      Heal();
     }
     if (!machines_.Run(patience_, [&] { return machines_.IsRefused(i) || machines_.IsRegistered(i); })) {
       return NoProgress("return", "a directory that was replaced is neither accepted nor refused");
@@ -250,7 +254,7 @@ bool JoiningDrill::RemoveAndRejoin(Random random) {
   if (random.Chance(0.5)) {
     Partition(random);
     machines_.Run(milliseconds(random.Between(0, 4000)));
-    world_.HealNetwork();
+    Heal();
   }
   if (!Insist("remove", change(PdMethod::kRemoveStore))) return false;
   ORRERY_PROBE(world_.probes(), "faults.joining.store_removed");
@@ -275,7 +279,7 @@ bool JoiningDrill::RestartInTurn(Random random) {
     if (random.Chance(0.2)) {
       Partition(random);
       machines_.Run(milliseconds(random.Between(0, 3000)));
-      world_.HealNetwork();
+      Heal();
     }
     const auto probe = [this, machine](Runtime& runtime, joining::Dialer&) -> Status {
       if (!machines_.IsRegistered(machine)) return {StatusCode::kUnavailable, "the store has not registered"};
@@ -289,6 +293,73 @@ bool JoiningDrill::RestartInTurn(Random random) {
     ORRERY_PROBE(world_.probes(), "faults.joining.caught_up");
   }
   return true;
+}
+
+// ---- Addresses. ----
+
+bool JoiningDrill::ChangeAddresses(Random random) {
+  if (MachinesOn() < JoinedCluster::kCount && random.Chance(0.5)) return JoinMisaddressed(random);
+  return random.Chance(0.5) ? MoveAll(random) : Misaddress(random);
+}
+
+/// No store is listening yet when the others look for it, and none knows another's new address.
+bool JoiningDrill::MoveAll(Random& random) {
+  const size_t count = MachinesOn();
+  for (size_t i = 0; i < count; ++i) {
+    machines_.SwitchOff(i, DrawEnd(random));
+    names_.Rename(i);
+  }
+  for (size_t i = 0; i < count; ++i) machines_.SwitchOn(i);
+  if (random.Chance(0.5)) {
+    Partition(random);
+    machines_.Run(milliseconds(random.Between(0, 6000)));
+    Heal();
+  }
+  if (!Settle("move")) return false;
+  world_.RunInNode(machines_.cluster().site().operator_node, [this, count](Runtime& runtime) {
+    for (size_t i = 0; i < count; ++i) runtime.addresses.Set(NodeIdOf(machines_.StoreOn(i)), machines_.AdvertisedBy(i));
+  });
+  ORRERY_PROBE(world_.probes(), "faults.joining.all_moved");
+  return true;
+}
+
+/// A new machine advertises a name that only it knows, until the name server learns it.
+bool JoiningDrill::JoinMisaddressed(Random& random) {
+  const size_t machine = MachinesOn();
+  names_.KeepLocal(machine);
+  machines_.SwitchOn(machine);
+  if (machines_.Run(milliseconds(random.Between(4000, 8000)), [&] { return machines_.StoreOn(machine).valid(); })) {
+    machines_.Fail(
+        {sim::ExitCode::kSafety, "joining-wrong-address", "joined",
+         fmt::format("{} has got an id, although no other machine knows that name", machines_.AdvertisedBy(machine))});
+  }
+  Heal();
+  return Settle("name");
+}
+
+/// The name of a store becomes unknown to the others, while it runs or for its next start.
+bool JoiningDrill::Misaddress(Random& random) {
+  const size_t machine = random.Below(MachinesOn());
+  machines_.SetMisaddressed(machine, true);
+  names_.KeepLocal(machine);
+  if (random.Chance(0.5)) {
+    machines_.SwitchOff(machine, DrawEnd(random));
+    machines_.SwitchOn(machine);
+  }
+  if (!machines_.Run(patience_, [&] { return machines_.CountsAsUnreachable(machine) && !machines_.Leads(machine); })) {
+    machines_.Fail({sim::ExitCode::kLiveness, "joining-wrong-address", "unnoticed",
+                    fmt::format("no other machine knows {}, but its store has not noticed, or still leads",
+                                machines_.AdvertisedBy(machine))});
+    return false;
+  }
+  ORRERY_PROBE(world_.probes(), "faults.joining.misaddressed");
+  machines_.Run(milliseconds(random.Between(0, 4000)));
+  Heal();
+  if (!machines_.Run(patience_, [&] { return !machines_.CountsAsUnreachable(machine); })) {
+    return NoProgress("name", "a store still counts as unreachable after its name was corrected");
+  }
+  machines_.SetMisaddressed(machine, false);
+  return Settle("name");
 }
 
 bool JoiningDrill::JudgeWrites() {
@@ -308,6 +379,7 @@ bool JoiningDrill::JudgeWrites() {
 // ---- Means. ----
 
 void JoiningDrill::Partition(Random& random) {
+  if (random.Chance(0.4)) names_.Disturb(random);
   sim::NodeSet sides[2];
   const auto add = [&](NodeId node) { sides[random.Chance(0.3) ? 0 : 1].push_back(node); };
   for (size_t i = 0; i < JoinedCluster::kCount; ++i) add(JoinedCluster::NodeOf(i));
@@ -316,7 +388,13 @@ void JoiningDrill::Partition(Random& random) {
   world_.Partition(sides[0], sides[1], random.Chance(0.7) ? sim::Symmetry::kBothWays : sim::Symmetry::kOneWay);
 }
 
+void JoiningDrill::Heal() {
+  world_.HealNetwork();
+  names_.Heal();
+}
+
 void JoiningDrill::SwitchAllOn() {
+  names_.Share(JoinedCluster::kCount);
   for (size_t i = 0; i < JoinedCluster::kCount; ++i) {
     if (!machines_.IsOn(i)) machines_.SwitchOn(i);
   }
@@ -360,7 +438,7 @@ Status JoiningDrill::WithDriver(joining::Dialer& dialer, const std::function<Sta
     const StoreId store = machines_.StoreOn(i);
     if (!store.valid()) continue;
     stores.push_back(store);
-    line.runtime.addresses.Set(NodeIdOf(store), JoinedCluster::AddressOf(i));
+    line.runtime.addresses.Set(NodeIdOf(store), machines_.AdvertisedBy(i));
   }
   PdClient pd(line.runtime, line.rpc, stores);
   return call(pd);

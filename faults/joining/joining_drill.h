@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "faults/joining/drill_names.h"
 #include "faults/joining/joined_cluster.h"
 #include "faults/recovery/write_ledger.h"
 
@@ -11,6 +12,7 @@ namespace orrery::faults {
 
 /// A scripted test phase that founds a cluster on blank machines while `ctl init` is interrupted and duplicated, and
 /// then hides disks, removes stores and restarts them one by one, while clients write and the network is partitioned.
+/// Names are slow or fail, and at the end stores move or advertise a wrong address.
 /// docs/internals/simulated-workloads.md lists the invariants. Everything is drawn from `random`. Between events only.
 class JoiningDrill {
  public:
@@ -29,6 +31,10 @@ class JoiningDrill {
   bool RemoveAndRejoin(Random random);
   bool RestartInTurn(Random random);
   bool TryReplacedDisks(Random random);
+  bool ChangeAddresses(Random random);
+  bool MoveAll(Random& random);
+  bool JoinMisaddressed(Random& random);
+  bool Misaddress(Random& random);
   bool JudgeWrites();
 
   void DisturbFounding(Random& random);
@@ -38,6 +44,8 @@ class JoiningDrill {
   void Hide(size_t machine, Random& random);
   void Unhide(size_t machine);
   void Partition(Random& random);
+  /// Ends the faults of the network and of names.
+  void Heal();
   void SwitchAllOn();
   size_t MachinesOn() const;
 
@@ -52,6 +60,7 @@ class JoiningDrill {
   Random random_;
   Duration patience_{};
   JoinedCluster machines_;
+  DrillNames names_;
   std::vector<JoinedCluster::Disk> hidden_;    ///< By machine.
   std::vector<JoinedCluster::Disk> replaced_;  ///< Disks that were hidden until an empty disk replaced them.
   WriteLedger ledger_;

@@ -85,6 +85,18 @@ TEST_CASE("Joining: empty directories replace a majority of a region") {
   CHECK(scene.Outcome() == "joining-lost-write");
 }
 
+TEST_CASE("Joining: a name becomes unknown behind the script's back, which a failing name server does not show") {
+  JoinedScene scene;
+  const std::string host = "store" + ToString(JoinedCluster::NameOf(0));
+  scene.world.SetName(host, {.fails = true});
+  scene.machines.Run(seconds(20));
+  CHECK(scene.Outcome() == "ok");
+  CHECK(scene.world.SightingOf("server.address.resolver_failed").count > 0);
+  scene.world.SetName(host, {});
+  scene.machines.Run(seconds(10));
+  CHECK(scene.Outcome() == "joining-wrong-address");
+}
+
 TEST_CASE("Joining: a store is stopped while another one is down") {
   JoinedScene scene;
   scene.machines.CheckMayStop(0);
