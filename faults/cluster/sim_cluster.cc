@@ -48,6 +48,7 @@ SimCluster::SimCluster(sim::World& world, const ClusterShape& shape, ClusterSite
                  .on_exit = std::bind_front(&SimCluster::OnExit, this)}) {
   for (const StoreId store : stores_) invariants_.OnStoreAdded(store);
   if (earlier == nullptr) return;
+  if (shape.access_clients > 0) IssueCertificates();
   earlier->machines_.Retire();
   invariants_.Get<ClockWatch>().ContinueFrom(earlier->invariants_.Get<ClockWatch>());
   invariants_.Get<DiskInvariants>().ContinueFrom(earlier->invariants_.Get<DiskInvariants>());

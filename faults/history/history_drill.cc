@@ -117,7 +117,8 @@ bool HistoryDrill::StopCluster() {
 void HistoryDrill::StartCluster(const Copy* copy) {
   ClusterSite site = SiteOfRebuilding(first_, stores_);
   if (copy != nullptr) site.with_data = {stores_.begin(), stores_.end()};
-  SimCluster& cluster = timelines_.emplace_back(world_, LaterShape(shape_), site, &Present());
+  SimCluster& cluster =
+      timelines_.emplace_back(world_, copy == nullptr ? LaterShape(shape_) : ContinuedShape(shape_), site, &Present());
   for (size_t i = 0; i < stores_.size(); ++i) {
     copy == nullptr ? cluster.WipeDisk(stores_[i]) : cluster.machines().PutBack(stores_[i], (*copy)[i]);
   }

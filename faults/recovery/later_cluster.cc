@@ -14,6 +14,12 @@ ClusterShape LaterShape(const ClusterShape& first) {
           .restarts_stores = false};
 }
 
+ClusterShape ContinuedShape(const ClusterShape& first) {
+  ClusterShape shape = LaterShape(first);
+  shape.access_clients = first.access_clients > 0 ? 1 : 0;
+  return shape;
+}
+
 ClusterSite SiteOfRebuilding(SimCluster& first, const std::vector<StoreId>& machines) {
   return {.id = first.machines().cluster(),
           .machines = machines,

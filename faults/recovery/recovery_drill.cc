@@ -286,7 +286,7 @@ void RecoveryDrill::AddRecoveredCluster() {
   const size_t wanted = replicas_ + random_.Split("new stores").Below(2);
   for (uint64_t id = cluster_.stores().back().value() + 1; usable < wanted; ++id, ++usable)
     site.machines.emplace_back(id);
-  recovered_.emplace(world_, LaterShape(shape_), site, &cluster_);
+  recovered_.emplace(world_, ContinuedShape(shape_), site, &cluster_);
   recovered_->invariants().Get<ClockWatch>().OnTimeSet(plan_.first_time_ms);
   for (const StoreId store : site.with_data) {
     // The placement driver refuses a survivor that it had removed.
