@@ -360,6 +360,9 @@ Samples PlacementSamples() {
   // This move never ends, because its target serves nothing.
   const Make move = After(kStoreHeartbeat, registered(Fixed(report)),
                           Fixed(EncodePd(RegionWish{RegionWish::Kind::kMove, kRawRegion, StoreId(1), kCaller.store})));
+  const Make admit = Text<clusterpb::AdmitRequest>(
+      fmt::format("process <store: {} incarnation: {} settings <name: 'tls' value: 'true'>>", kCaller.store.value(),
+                  kCaller.incarnation.value()));
   const Make of_region = Fixed(EncodePd(kRawRegion.value()));
   const std::string program = fmt::format("version_max: {0} prepared_version: {0} registration: ", kClusterVersion);
   return {
@@ -377,7 +380,9 @@ Samples PlacementSamples() {
       {PdAdminMethod::kOperators, Fixed()},
       {PdAdminMethod::kWhy, of_region},
       {PdAdminMethod::kShowStore, Fixed(EncodePd(uint64_t{1}))},
-      {ClusterMethod::kRegisterStore, Text<clusterpb::RegisterStoreRequest>(program + Quoted(registration))},
+      {ClusterMethod::kAdmit, admit},
+      {ClusterMethod::kRegisterStore,
+       After(ClusterMethod::kAdmit, admit, Text<clusterpb::RegisterStoreRequest>(program + Quoted(registration)))},
       {ClusterMethod::kReportStore, registered(Text<clusterpb::ReportStoreRequest>("report: " + Quoted(report))),
        kFirstVersion},
       {ClusterMethod::kReportRegions,
@@ -435,8 +440,6 @@ Samples MetadataSamples() {
       {TxnDriverMethod::kGcBlockers, Fixed()},
       {ClusterMethod::kFinalizeVersion, FinalizeSample, kFirstVersion},
       {ClusterMethod::kSettings, SettingsSample},
-      {ClusterMethod::kAdmit,
-       Text<clusterpb::AdmitRequest>("process <store: 77 incarnation: 1 settings <name: 'tls' value: 'true'>>")},
       {ClusterMethod::kEtcd, EtcdPutSample},
       {AccessMethod::kRead, Fixed()},
       {AccessMethod::kChange, new_user},
