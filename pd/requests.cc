@@ -99,6 +99,9 @@ Result<Operator> RequestMove(const ClusterView& view, RegionId region, StoreId f
     return Status(StatusCode::kConflict, "region " + ToString(region) + " has a replica on " + Name(to) + " already");
   }
   if (outlook.Find(to)->is_low) return Status(StatusCode::kConflict, Name(to) + " is full");
+  if (outlook.Find(to)->leader_rank == kUnreachableRank) {
+    return Status(StatusCode::kConflict, Name(to) + " " + std::string(LeaderRankReason(kUnreachableRank)));
+  }
   if (outlook.SharesHost(*outlook.Find(to), VotersBut(report->region, leaving))) {
     return Status(StatusCode::kConflict, Name(to) + " is on the host of another replica");
   }

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdio>
 
+#include "api/pd/leader_rank.h"
 #include "pd/requests.h"
 #include "pd/testing/view_builder.h"
 #include "runtime/base/random.h"
@@ -310,6 +311,8 @@ TEST_CASE("Requests: nonsense is refused by name") {
   CHECK(RequestMove(cluster.view, region, StoreId(1), StoreId(2)).code() == StatusCode::kConflict);
   CHECK(RequestMove(cluster.view, region, StoreId(3), StoreId(4)).value().steps ==
         StepList{AddLearner(On(4)), Promote(On(4), On(3)), Remove(On(3))});
+  REQUIRE(cluster.view.HearStore({.life = On(4), .leader_rank = kUnreachableRank}).ok());
+  CHECK(RequestMove(cluster.view, region, StoreId(3), StoreId(4)).code() == StatusCode::kConflict);
 }
 
 TEST_CASE(

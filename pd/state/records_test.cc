@@ -146,3 +146,16 @@ TEST_CASE("PD records: what replaces must say what it was decided on") {
   bytes[1] = 0;  // Decided on nothing.
   CHECK(DecodePdCommand(bytes).code() == StatusCode::kCorruption);
 }
+
+TEST_CASE("PD records: golden bytes of cluster version 5") {
+  const SettingMap settings = {{"tls", {"true", true}}};
+  const ProcessRecord process{
+      .life = {StoreId(4), Incarnation(9)}, .origin = {StoreOrigin::Kind::kShard, StoreId(1)}, .settings = settings};
+  const std::vector<std::pair<PdRecord, std::string>> golden = {
+      {process, "6d0000000000000004 0104090000000000000002010103746c73047472756501"},
+      {SettingsRecord{settings}, "6e 010103746c73047472756501"}};
+  for (const auto& [record, bytes] : golden) {
+    CHECK(Hex(RecordName(record)) + " " + Hex(EncodeRecord(record)) == bytes);
+    CHECK(DecodeRecord(RecordName(record), EncodeRecord(record)).value() == record);
+  }
+}
