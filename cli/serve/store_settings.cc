@@ -186,6 +186,16 @@ Status CompleteAccessControl(toml::table& root) {
   return Status::Ok();
 }
 
+/// The parser demands a key in [encryption]. That of --key-file or --key-command replaces any that the section has.
+void CompleteEncryption(const encryption::KeySource& keys, toml::table& root) {
+  if (keys.empty() || !root.contains("encryption")) return;
+  toml::table& section = SectionOf(root, "encryption");
+  section.erase("key_file");
+  section.erase("key_command");
+  if (!keys.file.empty()) section.insert("key_file", keys.file);
+  if (!keys.command.empty()) section.insert("key_command", keys.command);
+}
+
 /// `root` is the cluster file, which is valid by itself, or empty.
 Result<ClusterConfig> Configure(toml::table& root, const StoreArguments& arguments, bool joins) {
   const bool has_file = !root.empty();
@@ -196,6 +206,7 @@ Result<ClusterConfig> Configure(toml::table& root, const StoreArguments& argumen
     SectionOf(root, "tls").insert("status", true);
   }
   for (const std::string& setting : arguments.settings) ORRERY_RETURN_IF_ERROR(ApplySetting(setting, root));
+  CompleteEncryption(arguments.keys, root);
   if (!has_file) ORRERY_RETURN_IF_ERROR(CompleteAccessControl(root));
   std::ostringstream text;
   text << root;
