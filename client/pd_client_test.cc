@@ -4,10 +4,12 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "api/cluster_api.h"
+#include "client/settings_client.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/node.h"
@@ -82,6 +84,61 @@ StatusCode OutcomeOfPdAnswers(const std::vector<StatusCode>& codes, RpcMethod me
   world.BootAll();
   world.RunUntil([&] { return outcome.has_value(); }, seconds(10));
   return outcome.value();
+}
+
+/// A leader that refuses every change in the words that release 0.4.0 has for an unknown setting.
+class PdWithoutSettings final : public Node {
+ public:
+  explicit PdWithoutSettings(Runtime& runtime) : transport_(RpcEnvironment::Of(runtime)), server_(transport_) {
+    server_.Register(ClusterMethod::kSettings, "scripted", [](const RpcContext&, ByteView body) {
+      const clusterpb::Settings request = ParseClusterMessage<clusterpb::Settings>(body).value();
+      if (request.settings().empty()) return RpcReply(Status::Ok());
+      return RpcReply(Status(StatusCode::kInvalidArgument,
+                             "there is no setting \"" + request.settings(0).name() + "\"; there are replicas"));
+    });
+  }
+  void RequestStop() override {}
+
+ private:
+  RpcTransport transport_;
+  RpcServer server_;
+};
+
+class SettingChanger final : public Node {
+ public:
+  SettingChanger(Runtime& runtime, const std::string& name, std::optional<Status>& outcome)
+      : transport_(RpcEnvironment::Of(runtime)), rpc_(transport_), pd_(runtime, rpc_, std::vector{StoreId(1)}) {
+    caller_ = runtime.domain.Spawn("caller", [this, &runtime, name, &outcome] {
+      outcome = ChangeSettings(pd_, {{name, "1"}}, Deadline::After(runtime.clock.Now(), seconds(5))).status();
+    });
+  }
+  void RequestStop() override {}
+
+ private:
+  RpcTransport transport_;
+  RpcClient rpc_;
+  PdClient pd_;
+  Task caller_;
+};
+
+TEST_CASE("ChangeSettings: a setting that an old leader does not know asks for finalizing, unless it is misspelt") {
+  const auto change = [](const std::string& name) {
+    std::optional<Status> outcome;
+    sim::World world({.choices = {.seed = 1}});
+    world.AddNode(NodeId(1), [](Runtime& runtime) { return std::make_unique<PdWithoutSettings>(runtime); },
+                  {.has_engine = false});
+    world.AddNode(NodeId(2), [&](Runtime& runtime) { return std::make_unique<SettingChanger>(runtime, name, outcome); },
+                  {.has_engine = false});
+    world.BootAll();
+    world.RunUntil([&] { return outcome.has_value(); }, seconds(10));
+    return outcome.value();
+  };
+  for (const char* name : {"versions_kept_ms", "auth.required"}) {
+    const Status refusal = change(name);
+    CHECK(refusal.code() == StatusCode::kConflict);
+    CHECK(refusal.message().ends_with("run `orrery ctl upgrade finalize` first"));
+  }
+  CHECK(change("versions_kept").code() == StatusCode::kInvalidArgument);
 }
 
 TEST_CASE("PdClient: only the leader can say that the placement driver lacks a method") {

@@ -15,6 +15,19 @@ Result<clusterpb::Settings> CallSettings(PdClient& pd, const clusterpb::Settings
                 "a member of the placement driver runs a release without online settings");
 }
 
+/// A leader of release 0.4.0 or earlier takes the settings of cluster version 5 for misspelt names.
+Status ExplainRefusal(const Status& refusal, const ClusterSettings& changes) {
+  if (refusal.code() != StatusCode::kInvalidArgument) return refusal;
+  for (const auto& [name, value] : changes) {
+    const SharedSetting* const setting = FindSharedSetting(name);
+    if (setting == nullptr || setting->kind == SharedSetting::Kind::kTiming) continue;
+    if (!refusal.message().starts_with("there is no setting \"" + name + "\"")) continue;
+    return {StatusCode::kConflict,
+            name + " needs cluster version 5: upgrade all stores, and run `orrery ctl upgrade finalize` first"};
+  }
+  return refusal;
+}
+
 ClusterSettings SettingsByName(const clusterpb::Settings& message) {
   ClusterSettings settings;
   for (const clusterpb::Setting& setting : message.settings()) settings[setting.name()] = setting.value();
@@ -47,7 +60,9 @@ Result<ClusterSettings> ChangeSettings(PdClient& pd, const ClusterSettings& chan
   ChangeScope attempts;
   do {
     request.set_revision(answer.revision());
-    ORRERY_ASSIGN_OR_RETURN(answer, attempts.Conclude(CallSettings(pd, request, deadline)));
+    const Result<clusterpb::Settings> changed = attempts.Conclude(CallSettings(pd, request, deadline));
+    if (!changed.ok()) return ExplainRefusal(changed.status(), changes);
+    answer = *changed;
   } while (answer.outdated());
   return SettingsByName(answer);
 }

@@ -136,7 +136,9 @@ Result<PdCommand> DecideSettings(const PdState& state, const std::map<std::strin
                     name + " cannot change online: stop all stores, and start them with the new value");
     }
     ORRERY_ASSIGN_OR_RETURN(std::string value, NormalizeSetting(*setting, text));
-    if (!is_recorded) return Status(StatusCode::kConflict, name + " needs cluster version 5: see ctl upgrade");
+    if (!is_recorded) {
+      return Status(StatusCode::kConflict, name + " needs cluster version 5: run `orrery ctl upgrade finalize` first");
+    }
     if (setting->Protects(value)) ORRERY_RETURN_IF_ERROR(CheckAllProtected(state, members, *setting));
     decided[name] = {.text = std::move(value), .is_explicit = true};
   }
