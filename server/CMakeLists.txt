@@ -70,5 +70,5 @@ orrery_test(orrery_store_parts_test
   SOURCES store/raw/read_budget_test.cc store/region_weight_test.cc store/traffic/key_limits_test.cc
     store/traffic/space_saving_test.cc store/links/link_table_test.cc store/slow_verdict_test.cc
     store/access/policy_keeper_test.cc store/addresses/address_verdicts_test.cc health/address_problems_test.cc
-    store/addresses/dialer_test.cc tikv/tikv_keys_test.cc
+    health/diagnosis_test.cc store/addresses/dialer_test.cc tikv/tikv_keys_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_server orrery_sim orrery_storage_testing)

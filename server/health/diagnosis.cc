@@ -10,7 +10,9 @@
 #include <utility>
 
 #include "api/pd/pd_reports.h"
+#include "api/pd/shared_settings.h"
 #include "runtime/base/escape.h"
+#include "runtime/base/parse_digits.h"
 #include "server/health/address_problems.h"
 #include "server/health/replica_census.h"
 #include "server/health/setting_differences.h"
@@ -87,6 +89,18 @@ void CheckReplicas(const ClusterFindings& findings, const ReplicaCensus& census,
       {Severity::kCritical, "no_leader", fmt::format("no leader reports {} of the regions", unseen), kRestart});
 }
 
+/// The number of members at which PD's leader aims; 0 if it leaves them to the operator, or has not said.
+uint32_t WantedPdMembers(const ClusterFindings& findings) {
+  const StoreFindings* const leader = findings.Find(findings.pd_leader);
+  if (leader == nullptr || !leader->process) return 0;
+  SettingMap values = SettingMapOf(leader->process->cluster_settings());
+  values.merge(SettingMapOf(leader->process->own_settings()));  // Its own count only where the cluster has none.
+  const SettingValue* const wanted = FindValue(values, "pd_members");
+  if (wanted == nullptr) return 0;
+  if (wanted->text == kAutoMembers) return PdMembersFor(findings.replicas);
+  return ParseDigits<uint32_t>(wanted->text).value_or(0);
+}
+
 /// Transactions, Redis and TiKV clients all need PD, so further replicas of the data do not keep them going.
 void CheckPdTolerance(const ClusterFindings& findings, const ReplicaCensus& census, Problems& problems) {
   const auto pd =
@@ -95,11 +109,19 @@ void CheckPdTolerance(const ClusterFindings& findings, const ReplicaCensus& cens
   const size_t by_pd = (pd->voters.size() - 1) / 2;
   const size_t by_data = (findings.replicas - 1) / 2;
   if (by_pd >= by_data) return;
+  const uint32_t wanted = WantedPdMembers(findings);
+  const std::string remedy =
+      wanted > 2 * by_data
+          ? fmt::format(
+                "wait: the placement driver is still growing to {} members; if it does not, it needs more "
+                "stores that are up",
+                wanted)
+          : "add members with `ctl member add`, or have that done with `ctl config set pd_members=auto`";
   problems.push_back({Severity::kWarning, "few_pd_members",
                       fmt::format("the data's {} replicas tolerate the loss of {} of the stores, but the placement "
                                   "driver's {} members only that of {}",
                                   findings.replicas, by_data, pd->voters.size(), by_pd),
-                      "add members with `ctl member add`, or have that done with `ctl config set pd_members=auto`"});
+                      remedy});
 }
 
 void CheckPresence(const StoreFindings& store, const ReplicaCensus& census, bool any_answers, Problems& problems) {
