@@ -403,7 +403,7 @@ void SimNode::Wipe() {
 void SimNode::Pause() {
   if (!up() || paused_) return;
   paused_ = true;
-  paused_at_ = clock_.MonotonicAt(core_.now());
+  pause_.began = clock_.MonotonicAt(core_.now());
   core_.RecordFault(WorldFault::kPause, actor_, 0, "");
   core_.queue.Cancel(wake_.get());
 }
@@ -416,10 +416,16 @@ void SimNode::Resume() {
   // The loop may have looked at its clock just before it stood still: what gathered is then handled at that time.
   const uint64_t word = core_.choices.Word(ChoiceStream::kClock, actor_.hash, static_cast<uint64_t>(core_.now()));
   if ((word & 1) != 0 && !core_.choices.calm(ChoiceStream::kClock)) {
-    looked_at_ = paused_at_;
-    core_.RecordFault(WorldFault::kLateTurn, actor_, static_cast<uint64_t>(paused_at_.nanos()), "");
+    looked_at_ = pause_.began;
+    core_.RecordFault(WorldFault::kLateTurn, actor_, static_cast<uint64_t>(pause_.began.nanos()), "");
   }
   Unpark();
+}
+
+void SimNode::ResumeAfter(Duration span) {
+  core_.After(actor_, core_.now() + span.count(), [this, boot = boots_, epoch = pause_.epoch] {
+    if (boots_ == boot && pause_.epoch == epoch) Resume();
+  });
 }
 
 std::string SimNode::DescribeState() const {

@@ -60,6 +60,9 @@ class SimNode final : public NodeContext {
   void Wipe();
   void Pause();
   void Resume();
+  /// Resumes after `span`, unless the process has ended or CancelTimedResumes has been called by then.
+  void ResumeAfter(Duration span);
+  void CancelTimedResumes() { ++pause_.epoch; }
   /// The end of the world: like a process kill, but not an event.
   void TearDown();
 
@@ -149,7 +152,10 @@ class SimNode final : public NodeContext {
   uint64_t machine_life_ = 0;
   bool powered_ = true;
   bool paused_ = false;
-  Instant paused_at_;  ///< By its own clock, whose rate may change meanwhile.
+  struct {
+    Instant began;       ///< By its own clock, whose rate may change meanwhile.
+    uint64_t epoch = 0;  ///< A timer of ResumeAfter counts only in the epoch in which it was set.
+  } pause_;
   /// What the next turn saw on its clock, if it looked before a pause.
   std::optional<Instant> looked_at_;
   std::optional<Duration> stop_requested_at_;

@@ -1,8 +1,10 @@
 #include "sim/sim_offload.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "runtime/fiber/completion.h"
+#include "runtime/runtime.h"
 #include "sim/disk/sim_disk.h"
 #include "sim/sim_node.h"
 
@@ -78,6 +80,12 @@ class SimOffload::LaneQueue final : public Event {
     core_.queue.Cancel(this);
   }
   void Delay(Duration span) { extra_ = std::max(extra_, span); }
+  void EndDelay() {
+    extra_ = Duration(0);
+    if (core_.now() >= std::exchange(delayed_until_, 0)) return;
+    core_.queue.Cancel(this);
+    Arm();
+  }
   bool Delayed() const { return extra_ > Duration(0) || core_.now() < delayed_until_; }
   bool Idle() const { return jobs_.empty() && core_.now() >= free_at_; }
 
@@ -166,6 +174,17 @@ void SimOffload::Unpark() {
 
 void SimOffload::DelayNextJob(Lane lane, Duration span) {
   lanes_[static_cast<size_t>(lane)]->Delay(span);
+}
+
+void SimOffload::EndDelays() {
+  if (!Delayed()) return;
+  core_.Record(EventKind::kFault, node_.actor(), Hash64("end delays"));
+  core_.TraceEvent(EventKind::kFault, node_.actor(), "no job waits any more");
+  for (const auto& lane : lanes_) lane->EndDelay();
+}
+
+void EndJobDelays(Runtime& runtime) {
+  dynamic_cast<SimOffload&>(runtime.offload).EndDelays();
 }
 
 bool SimOffload::Delayed() const {

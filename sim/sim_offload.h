@@ -9,6 +9,10 @@
 #include "runtime/offload.h"
 #include "sim/fingerprint.h"
 
+namespace orrery {
+struct Runtime;
+}  // namespace orrery
+
 namespace orrery::sim {
 
 class NodeBoot;
@@ -31,6 +35,8 @@ class SimOffload final : public Offload {
   /// Lets parked lanes go on.
   void Unpark();
   void DelayNextJob(Lane lane, Duration span);
+  /// Takes back every DelayNextJob: a job that waits begins now, and no later one waits.
+  void EndDelays();
   /// A job that was told to begin later has not begun, or none has come that could.
   bool Delayed() const;
   /// Nothing queued or under way.
@@ -51,5 +57,8 @@ class SimOffload final : public Offload {
 };
 
 std::string_view LaneName(Lane lane);
+
+/// Takes back every World::DelayNextJob of a process. `runtime` is a result of World::RuntimeOf. Between events only.
+void EndJobDelays(Runtime& runtime);
 
 }  // namespace orrery::sim

@@ -125,16 +125,15 @@ void World::Pause(NodeId node) {
   Find(*core_, node).Pause();
 }
 void World::Resume(NodeId node) {
-  Find(*core_, node).Resume();
+  SimNode& machine = Find(*core_, node);
+  machine.CancelTimedResumes();  // The timer of a pause that ends here must not end a later one.
+  machine.Resume();
 }
 
 void World::PauseFor(NodeId node, Duration span) {
   SimNode& machine = Find(*core_, node);
   machine.Pause();
-  const uint64_t boot = machine.boots();
-  core_->After(machine.actor(), core_->now() + span.count(), [&machine, boot] {
-    if (machine.boots() == boot) machine.Resume();
-  });
+  machine.ResumeAfter(span);
 }
 
 bool World::IsUp(NodeId node) const {

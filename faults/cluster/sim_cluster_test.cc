@@ -191,6 +191,63 @@ TEST_CASE("SimCluster: of two members one leaves and returns, and between these 
   for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
 }
 
+TEST_CASE("Healing: a late job ends, whether it waits already or has not come yet") {
+  for (const bool waits_already : {false, true}) {
+    CAPTURE(waits_already);
+    sim::World world({.choices = {.seed = 5}});
+    SimCluster cluster(world, ClusterShape{.stores = 3, .options = DrawStoreOptions(Random(5), false)});
+    const ClusterOracle& oracle = cluster.oracle();
+    cluster.Initialise();
+    REQUIRE(world.RunUntil([&] { return cluster.initialised() && oracle.leader().valid(); }, seconds(60)) ==
+            sim::RunOutcome::kConditionMet);
+    world.RunFor(seconds(3));
+    FaultExecutor executor(cluster, nullptr);
+    for (const StoreId store : cluster.stores()) {
+      for (const char* lane : {"commit", "read", "background"}) {
+        const FaultEntry late{.id = "late_job#1",
+                              .kind = FaultKind::kLateJob,
+                              .lasts = hours(1),
+                              .targets = {NodeIdOf(store)},
+                              .how = lane};
+        REQUIRE(executor.Execute(late).ok());
+      }
+    }
+    // An election needs the commit lanes of both stores that are left.
+    const StoreId deposed = oracle.leader();
+    const auto has_new_leader = [&] { return oracle.leader().valid() && oracle.leader() != deposed; };
+    const FaultEntry pause{
+        .id = "pause#1", .kind = FaultKind::kPause, .lasts = hours(1), .targets = {NodeIdOf(deposed)}};
+    if (waits_already) {
+      REQUIRE(executor.Execute(pause).ok());
+      REQUIRE(world.RunUntil(has_new_leader, seconds(15)) == sim::RunOutcome::kTimeLimit);
+    }
+
+    executor.StopAndHeal();
+    executor.Freeze({pause});
+    for (const StoreId store : cluster.stores()) CHECK_FALSE(world.HasDelayedJob(NodeIdOf(store)));
+    CHECK(world.RunUntil(has_new_leader, seconds(15)) == sim::RunOutcome::kConditionMet);
+    for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
+  }
+}
+
+TEST_CASE("Healing: the timer of a healed pause does not end the pause of the frozen phase") {
+  sim::World world({.choices = {.seed = 5}});
+  SimCluster cluster(world, ClusterShape{.stores = 3, .options = DrawStoreOptions(Random(5), false)});
+  cluster.Initialise();
+  REQUIRE(world.RunUntil([&] { return cluster.initialised(); }, seconds(60)) == sim::RunOutcome::kConditionMet);
+  const NodeId paused(1);
+  FaultExecutor executor(cluster, nullptr);
+  REQUIRE(
+      executor.Execute({.id = "pause#1", .kind = FaultKind::kPause, .lasts = seconds(1), .targets = {paused}}).ok());
+  executor.StopAndHeal();
+  executor.Freeze({{.id = "frozen#1", .kind = FaultKind::kPause, .lasts = seconds(3), .targets = {paused}}});
+  world.RunFor(seconds(2));
+  CHECK(world.IsPaused(paused));
+  world.RunFor(seconds(2));
+  CHECK_FALSE(world.IsPaused(paused));
+  for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
+}
+
 TEST_CASE("Fading leader: followers lose it one after the other, and the last restarts when it does") {
   sim::World world({.choices = {.seed = 11}});
   SimCluster cluster(world, ClusterShape{.stores = 5, .options = DrawStoreOptions(Random(11), false)});

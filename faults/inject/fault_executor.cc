@@ -4,6 +4,7 @@
 
 #include "faults/inject/faulty_sites.h"
 #include "faults/inject/low_memory.h"
+#include "sim/sim_offload.h"
 
 namespace orrery::faults {
 namespace {
@@ -111,6 +112,7 @@ void FaultExecutor::StopAndHeal() {
     world_.DiskOf(node).SetCapacity(UINT64_MAX);
     world_.SetDiskStuck(node, false);
     world_.SetDiskSlow(node, 1);
+    if (world_.IsUp(node)) sim::EndJobDelays(world_.RuntimeOf(node));
     world_.Resume(node);
     EndLowMemory(world_, node);
     cluster_.HoldDown(store, false);
