@@ -1,6 +1,7 @@
 // libFuzzer target: every message to the placement driver, and what stores remember of their cluster. What decodes must
 // encode to something that decodes to the same.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <tuple>
@@ -10,6 +11,11 @@
 
 namespace orrery {
 namespace {
+
+bool operator==(const KeyspaceDeletions& left, const KeyspaceDeletions& right) {
+  const auto fields = [](const KeyspaceDeletion& each) { return std::tie(each.keyspace, each.steps, each.is_stalled); };
+  return std::ranges::equal(left.deletions, right.deletions, {}, fields, fields);
+}
 
 template <class Message>
 void FuzzOne(ByteView bytes) {
