@@ -22,6 +22,13 @@ size_t ReadBytesMax(Runtime& runtime, const StoreOptions& options) {
   return runtime.probes.Buggify("server.small_read_budget", 0.3) ? 4 * ReadBudget::kReadsMax : options.reply_bytes_max;
 }
 
+/// A store that asks for keys is a client too: it acts for a client of another protocol, or for PD.
+bool IsOfClient(const RpcContext& context) {
+  const MethodInfo* const method = FindMethod(context.method.number());
+  return IsClientNode(context.from.node) || context.method == RpcMethod(ClusterMethod::kForward) ||
+         (method != nullptr && method->needs == Needs::kGrants);
+}
+
 }  // namespace
 
 StoreServices::StoreServices(StoreData& data, RpcTransport& transport, StallWatch& stalls,
@@ -180,7 +187,7 @@ RpcServerOptions StoreServices::MakeServerOptions() {
 
 Status StoreServices::AdmitRequest(const RpcContext& context, ByteView request) {
   // Its deadline counts from now. A client that still waits sends it again.
-  const bool is_of_client = IsClientNode(context.from.node) || context.method == RpcMethod(ClusterMethod::kForward);
+  const bool is_of_client = IsOfClient(context);
   if (is_of_client && stalls_.IsSettling()) {
     ORRERY_PROBE(runtime_.probes, "server.stall.request_refused");
     return {StatusCode::kBusy, "the request may have waited while the store was paused or cut off"};

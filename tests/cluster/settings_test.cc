@@ -8,6 +8,7 @@
 #include "client/settings_client.h"
 #include "runtime/stream.h"
 #include "server/node/store_data.h"
+#include "server/node/store_services.h"
 #include "server/node_layers.h"
 #include "server/redis/cluster/door_name.h"
 #include "tests/cluster/ailing_cluster.h"
@@ -46,6 +47,18 @@ class GovernedCluster : public AilingCluster {
       connects = Operator().streams.Connect(faults::RedisAddressOf(StoreId(store)), deadline).ok();
     });
     return connects;
+  }
+  /// Returns the status of a read that one store sends to another.
+  Status ReadAsStore(uint64_t from, uint64_t to) {
+    Status status(StatusCode::kTimeout, "no answer");
+    const NodeLayers layers = LayersOf(*world().NodeOf(NodeId(from))).value();
+    Runtime& runtime = layers.data.runtime();
+    const Task task = runtime.domain.Spawn("read", [&] {
+      const Deadline deadline = Deadline::After(runtime.clock.Now(), seconds(4));
+      status = layers.services.client().Call(Endpoint{NodeId(to)}, StoreMethod::kRawGet, "", deadline).status();
+    });
+    Pass(seconds(5));
+    return status;
   }
   void RunInvariants(Duration span) { cluster.simulated().RunChecked(span, nullptr); }
 
@@ -150,9 +163,18 @@ TEST_CASE("Requirements: one ends when all stores start without it") {
   test.Restart(2);
   test.RunInvariants(seconds(30));
   CHECK_FALSE(test.ServesRedis(1));
+  CHECK(test.ReadAsStore(2, 1).code() == StatusCode::kBusy);
   test.Restart(3);
   test.RunInvariants(seconds(20));
   for (uint64_t store = 1; store <= 3; ++store) CHECK(test.ServesRedis(store));
+}
+
+TEST_CASE("Admission: a request for keys that has waited through a pause is refused, also from a store") {
+  GovernedCluster test;
+  CHECK(test.ReadAsStore(2, 1).code() != StatusCode::kBusy);
+  test.world().PauseFor(NodeId(1), seconds(3));
+  test.Pass(milliseconds(100));
+  CHECK(test.ReadAsStore(2, 1).code() == StatusCode::kBusy);
 }
 
 TEST_CASE("Health: a PD that tolerates fewer losses than the data is a warning, until its size follows the replicas") {
