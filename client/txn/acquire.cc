@@ -10,6 +10,14 @@
 // How a pessimistic transaction comes by its locks.
 
 namespace orrery {
+namespace {
+
+/// How long a request may wait in the store's queue, so that the store answers while somebody still listens.
+Duration QueueTime(Instant now, Deadline deadline, Duration patience) {
+  return std::clamp<Duration>((deadline.at() - now) / 2, milliseconds(1), patience / 2);
+}
+
+}  // namespace
 
 /// `locks` are those that were in the way the last time, if their owners were alive. Only then it waits in the store's
 /// queue: that somebody is dead has to be found out first.
@@ -34,9 +42,7 @@ Status Transaction::AskForLocks(const RegionCaller::Route& route, std::span<cons
   request.set_return_values(!reserves_);
   // A stream of commits must not overtake it for ever.
   if (reserves_) request.set_wake_up_mode(kvrpcpb::WakeUpModeForceLock);
-  // The store answers while somebody still listens.
-  const Duration patience =
-      std::clamp<Duration>((deadline.at() - now) / 2, milliseconds(1), parts_.regions.patience() / 2);
+  const Duration patience = QueueTime(now, deadline, parts_.regions.patience());
   request.set_wait_timeout(locks.empty() ? -1 : std::max<int64_t>(1, patience / milliseconds(1)));
   locks.clear();
   kvrpcpb::PessimisticLockResponse response;
@@ -81,7 +87,11 @@ Status Transaction::AcquireInRegion(const RegionCaller::Route& route, std::span<
     // A lock tells the newest value: whatever was committed up to now is no conflict.
     ORRERY_ASSIGN_OR_RETURN(const Timestamp for_update, parts_.pd.GetTimestamp(deadline));
     const bool waits = !locks.empty();
+    const Instant asked_at = parts_.runtime.clock.Now();
     const Status asked = AskForLocks(route, keys, must_be_absent, for_update, locks, deadline);
+    // A deadlock is found only while all its members are queued, so only a wait that ended early calls for a pause.
+    const bool ended_early =
+        waits && parts_.runtime.clock.Now() - asked_at < QueueTime(asked_at, deadline, parts_.regions.patience()) / 2;
     const bool overtaken = failure_ == TransactionFailure::kConflict;
     if (overtaken) {
       ORRERY_PROBE(parts_.runtime.probes, "client.txn.lock_asked_again");
@@ -97,7 +107,7 @@ Status Transaction::AcquireInRegion(const RegionCaller::Route& route, std::span<
       blocked = Status();
       locks.clear();
     }
-    return (!clear && waits) || overtaken ? NextTry::Later(late) : NextTry::Now(late);
+    return (!clear && ended_early) || overtaken ? NextTry::Later(late) : NextTry::Now(late);
   }));
 }
 

@@ -106,5 +106,24 @@ TEST_CASE("Transactions: who waits for whom in a circle is told, and the other g
   });
 }
 
+TEST_CASE("Transactions: one that has waited for long is still in the queue, so that a deadlock is found at once") {
+  Tell([](Runtime& runtime, TransactionClient& client, Deadline deadline) {
+    for (int round = 0; round < 10; ++round) {
+      const auto first = client.Begin({.pessimistic = true}, deadline).value();
+      const auto second = client.Begin({.pessimistic = true}, deadline).value();
+      const Bytes a = "a" + std::to_string(round);
+      const Bytes b = "b" + std::to_string(round);
+      CHECK(first->LockKeys({a}, deadline).ok());
+      CHECK(second->LockKeys({b}, deadline).ok());
+      TaskGroup waiting(runtime.domain, "waiting", 1);
+      waiting.Spawn({"first", 0}, [&] { CHECK(first->LockKeys({b}, deadline).ok()); });
+      runtime.scheduler.SleepFor(seconds(8) + round * milliseconds(130));
+      CHECK_FALSE(second->LockKeys({a}, deadline).ok());
+      CHECK(second->failure() == TransactionFailure::kDeadlock);
+      waiting.JoinAll();
+    }
+  });
+}
+
 }  // namespace
 }  // namespace orrery
