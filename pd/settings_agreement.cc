@@ -1,6 +1,6 @@
 #include "pd/settings_agreement.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>
@@ -108,14 +108,17 @@ bool Violates(const SharedSetting& setting, const SettingValue& required, const 
   return own.text != required.text && (setting.kind == SharedKind::kTiming || setting.Protects(required.text));
 }
 
-Status Unmet(StatusCode code, const SharedSetting& setting, const SettingValue& required, const SettingValue& own) {
-  std::string text = fmt::format("the cluster requires {} = {}, but this store has {}: give it {}", setting.name,
-                                 required.text, own.text, setting.remedy);
+std::string UnmetText(const SharedSetting& setting, const SettingValue& required, const SettingValue& own) {
+  return fmt::format("the cluster requires {} = {}, but this store has {}: give it {}", setting.name, required.text,
+                     own.text, setting.remedy);
+}
+
+Status Unmet(const SharedSetting& setting, const SettingValue& required, const SettingValue& own) {
+  std::string text = UnmetText(setting, required, own);
   if (setting.kind == SharedKind::kProtection) {
     text += fmt::format(", or lift the requirement with `orrery ctl config set {}={}`", setting.name, own.text);
   }
-  if (code == StatusCode::kUnavailable) text += "; it waits, because the other stores may start with the same change";
-  return {code, std::move(text)};
+  return {StatusCode::kWrongTarget, std::move(text)};
 }
 
 /// Judges the settings of one process against the requirements.
@@ -131,20 +134,24 @@ struct Examination {
     const SettingValue* const required = FindValue(decided, setting.name);
     const SettingValue* const own = FindValue(applicant.settings, setting.name);
     if (required == nullptr || own == nullptr || !Violates(setting, *required, *own)) return Status::Ok();
-    if (!is_member || required->is_explicit) return Unmet(StatusCode::kWrongTarget, setting, *required, *own);
+    if (!is_member || required->is_explicit) return Unmet(setting, *required, *own);
     const Opinions opinions = OpinionsOn(setting, census);
     const bool have_all_changed = opinions.are_known && !opinions.values.contains(required->text);
     if (setting.kind == SharedKind::kTiming || have_all_changed || IsDeliberate(setting, *own, before)) {
       decided.erase(std::string(setting.name));
       return Status::Ok();
     }
-    const bool does_another_serve = std::ranges::any_of(serving, [&](StoreId store) {
-      const auto other = census.find(store);
-      if (store == applicant.life.store || other == census.end() || other->second == nullptr) return false;
-      const SettingValue* const value = FindValue(*other->second, setting.name);
-      return value != nullptr && setting.Protects(value->text);
-    });
-    return Unmet(does_another_serve ? StatusCode::kWrongTarget : StatusCode::kUnavailable, setting, *required, *own);
+    std::vector<uint64_t> awaited;
+    for (const auto& [store, settings] : census) {
+      const SettingValue* const value = settings == nullptr ? nullptr : FindValue(*settings, setting.name);
+      const bool has_protection = value != nullptr && setting.Protects(value->text);
+      if (has_protection && serving.contains(store)) return Unmet(setting, *required, *own);
+      if (has_protection || settings == nullptr) awaited.push_back(store.value());
+    }
+    // No store may be left that takes `ctl config set`, so that is not advised.
+    return {StatusCode::kUnavailable,
+            fmt::format("{}. It waits, because the requirement ends if these stores start without it too: {}",
+                        UnmetText(setting, *required, *own), fmt::join(awaited, ", "))};
   }
 
   bool HasLeft(const SharedSetting& setting, const SettingMap& decided) const {
@@ -246,15 +253,17 @@ std::vector<PdRecord> FirstAgreement(const PdState& state, const std::vector<Reg
                                      const std::vector<ProcessRecord>& processes) {
   const Census census = TakeCensus(state, members, processes);
   const std::map<std::string, std::string> present = SettingsOf(state);
+  const std::map<std::string, std::string> defaults = SettingsOf(PdState());
   SettingMap decided;
   for (const SharedSetting& setting : SharedSettings()) {
-    const Opinions opinions = OpinionsOn(setting, census);
+    Opinions opinions = OpinionsOn(setting, census);
     if (setting.kind != SharedKind::kPdValue) {
       Agree(setting, opinions, false, decided);
       continue;
     }
-    // Earlier releases did not record whether `ctl config set` has chosen a value. If a store states another, it has.
+    // Earlier releases did not record whether `ctl config set` has chosen a value. If a store has another, it has.
     const std::string name(setting.name);
+    if (!opinions.all_state) opinions.values.insert(defaults.at(name));
     if (opinions.values.size() > opinions.values.count(present.at(name))) decided[name] = {.is_explicit = true};
   }
   std::vector<PdRecord> records(processes.begin(), processes.end());

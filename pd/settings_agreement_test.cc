@@ -104,6 +104,13 @@ TEST_CASE("Settings: the replica count follows the stores, unless an operator ma
   CHECK(upgraded.state.cluster().replicas == 3);
 }
 
+TEST_CASE("Settings: a value of PD that no store states counts as set, unless it is the default") {
+  DecidedPd pd(3);
+  REQUIRE(pd.Do(DecidePdValues(pd.state, {{"replicas", "2"}})).ok());
+  pd.Record(FirstAgreement(pd.state, {}, {{.life = DecidedPd::Life(1)}}));
+  CHECK(pd.state.settings() == SettingMap{{"replicas", {.is_explicit = true}}});
+}
+
 TEST_CASE("Requirements: a new directory that lacks one is refused, whatever it states, and changes nothing") {
   Agreeing pd(Stated(kAuth, "true"));
   const LogIndex before = pd.state.decided_at();
@@ -138,6 +145,9 @@ TEST_CASE("Requirements: stores that all start without one wait for each other")
   CHECK(pd.Restart(1, Unstated(kAuth, "false")) == StatusCode::kUnavailable);
   CHECK(pd.Restart(2, Unstated(kAuth, "false")) == StatusCode::kUnavailable);
   CHECK(pd.Value(kAuth) == "true");
+  const Status waits =
+      DecideAdmission(pd.state, {}, {.life = DecidedPd::Life(1), .settings = Unstated(kAuth, "false")}, {}).verdict;
+  CHECK(waits.message().ends_with("start without it too: 3"));
   SUBCASE("the last one has made the same change") {
     CHECK(pd.Restart(3, Unstated(kAuth, "false")) == StatusCode::kOk);
     CHECK(pd.Restart(1, Unstated(kAuth, "false")) == StatusCode::kOk);

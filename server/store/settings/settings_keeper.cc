@@ -119,6 +119,12 @@ void SettingsKeeper::Adopt(SettingMap cluster) {
     ORRERY_LOG(runtime_.log, LogLevel::kInfo, "settings", "following the cluster's {} = {} instead of {}", name,
                Printable(value.text), Printable(earlier->text));
   }
+  for (const auto& [name, earlier] : cluster_) {
+    const SharedSetting& setting = *FindSharedSetting(name);
+    const SettingValue* const value = FindValue(cluster, name);
+    if (!setting.Protects(earlier.text) || (value != nullptr && setting.Protects(value->text))) continue;
+    ORRERY_LOG(runtime_.log, LogLevel::kWarn, "settings", "the cluster no longer requires {} = {}", name, earlier.text);
+  }
   cluster_ = std::move(cluster);
   ApplyClusterSettings(cluster_, own_, config_);
   for (const auto& listener : listeners_) listener();
