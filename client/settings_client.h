@@ -15,7 +15,7 @@ using ClusterSettings = std::map<std::string, std::string>;
 
 /// Returns all settings. The read is linearizable.
 Result<ClusterSettings> ReadSettings(PdClient& pd, Deadline deadline);
-/// The same, and also whether `ctl config set` has set each shared setting.
+/// Returns what ReadSettings does, and whether `ctl config set` has set each shared setting.
 Result<SettingMap> ReadSettingValues(PdClient& pd, Deadline deadline);
 /// Applies `changes` atomically, and returns all settings. Fails with kInvalidArgument for a wrong name or value, and
 /// with kConflict if there are too few stores for the replicas.

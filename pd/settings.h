@@ -17,7 +17,7 @@ std::map<std::string, std::string> SettingsOf(const PdState& state);
 /// version.
 Result<PdCommand> DecidePdValues(const PdState& state, const std::map<std::string, std::string>& changes);
 
-/// The same for `ctl config set`, which also takes the shared settings, and marks them as explicit. kConflict also if a
+/// Decides `ctl config set`: PD's values, and the shared settings, which it marks as explicit. kConflict also if a
 /// store lacks a protection that is to be required. `members` are those of PD's own group.
 Result<PdCommand> DecideSettings(const PdState& state, const std::map<std::string, std::string>& changes,
                                  const std::vector<RegionMember>& members = {});

@@ -26,7 +26,7 @@ struct SharedSetting {
   /// How PD records it, and what it demands of a store.
   enum class Kind : uint8_t {
     kValue,       ///< A setting of the cluster.
-    kPdValue,     ///< The same, but PD has it in its configuration. A store has a value only if it states one.
+    kPdValue,     ///< A setting of the cluster in PD's configuration. A store has a value only if it states one.
     kProtection,  ///< A requirement with one protecting value, which every store must have if the cluster has it.
     kTiming,      ///< A requirement that a new store must equal. Running stores compare it among themselves.
   };

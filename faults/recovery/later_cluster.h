@@ -8,7 +8,7 @@ namespace orrery::faults {
 
 /// The shape of a cluster that replaces one of shape `first`: the same stores, which are not restarted if they exit.
 ClusterShape LaterShape(const ClusterShape& first);
-/// The same for a cluster that has the directories of `first`, and so must meet its requirements. All clients are root.
+/// The shape of a cluster on the directories of `first`, which must meet its requirements. All clients are root.
 ClusterShape ContinuedShape(const ClusterShape& first);
 /// The site of a cluster that is founded on the empty disks of `machines`, under the id of `first`.
 ClusterSite SiteOfRebuilding(SimCluster& first, const std::vector<StoreId>& machines);

@@ -141,7 +141,7 @@ bool Peer::MayChildBeginOn(StoreId store) const {
 }
 
 /// If the parent's leader has an empty replica of the child, it skipped the split, and introduces the child to nobody.
-/// But it knew of the split's commit when it was elected, so the majority that stored an entry of its term knows too.
+/// That leader was elected knowing of the split's commit, so the majority that stored an entry of its term knows too.
 void Peer::NoteEmptyVoter(StoreId store) {
   Peer* parent = UnsettledParent();
   if (parent == nullptr || parent->Leader().store != store || parent->applied_term_ != parent->term()) return;
