@@ -12,6 +12,7 @@
 #include "faults/scenario/knobs.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
+#include "sim/disk/sim_disk.h"
 #include "sim/world.h"
 #include "storage/damage_record.h"
 
@@ -92,6 +93,37 @@ TEST_CASE("SimCluster: an encrypted cluster is founded by joining, and a lost di
   cluster.machines().PutBack(second, cluster.machines().CopyDisk(StoreId(1)));
   cluster.EnsureUp(second);
   CHECK(cluster.RunChecked(seconds(10), nullptr).value_or(Failure()).outcome == "joining-keeps-place");
+  for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
+}
+
+TEST_CASE("SimCluster: a joined store that registered, but could not note it, starts again beside an old store") {
+  sim::World world({.choices = {.seed = 2}});
+  StoreId old;
+  const auto make_one_old = [&old](StoreConfig& config) {
+    if (config.store == old) config.version_max = kFirstClusterVersion;
+  };
+  SimCluster cluster(world, {.spares = 1,
+                             .placement = true,
+                             .founding = {.by_joining = true, .version = kFirstClusterVersion},
+                             .options = DrawStoreOptions(Random(2), false),
+                             .configure = make_one_old});
+  const StoreId joiner(4);
+  cluster.Initialise();
+  REQUIRE_FALSE(cluster.RunChecked(seconds(30), nullptr));
+  REQUIRE(cluster.machines().JoinedAs(joiner) == joiner);
+  old = StoreId(2);
+  for (const StoreId store : {old, joiner}) world.Crash(NodeIdOf(store), sim::CrashKind::kProcessKill);
+  cluster.EnsureUp(old);
+  sim::SimDisk& disk = world.DiskOf(NodeIdOf(joiner));
+  disk.Boot();
+  joining::Place place{.known = ReadKnownCluster(disk).value().value()};
+  place.SetAddress(joiner, "");
+  REQUIRE(WriteKnownCluster(disk, place.known).ok());
+  disk.KillProcess();
+  cluster.EnsureUp(joiner);
+  CHECK_FALSE(cluster.RunChecked(seconds(40), nullptr));
+  CHECK(world.SightingOf("server.join.store_still_needed").count > 0);
+  CHECK(world.SightingOf("server.join.had_registered").count == 1);
   for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
 }
 

@@ -276,11 +276,20 @@ class PlaceSearch {
       if (!options_.refusal.ok()) return BeginAnew(choice, place);
       ORRERY_PROBE(runtime_.probes, "server.join.asked_again");
       const StoreOverview* const known = choice.Find(place.store);
-      if (known != nullptr && known->condition() != StoreCondition::kTombstone) {
-        ORRERY_RETURN_IF_ERROR(choice.CheckMayReplace(place.store));
-      }
-      return place;
+      if (known == nullptr || known->condition() == StoreCondition::kTombstone) return place;
+      const Status may_replace = choice.CheckMayReplace(place.store);
+      if (may_replace.ok() || HasRegistered(choice)) return place;
+      return may_replace;
     });
+  }
+
+  /// True if the process ended after this directory had registered, and before the file CLUSTER said so.
+  bool HasRegistered(IdChoice& choice) {
+    std::optional<StoreIdent> ident;
+    runtime_.offload.Run(Lane::kBackground, [&] { ident = ReadStoreIdent(runtime_.disk).value_or(std::nullopt); });
+    if (!ident || !choice.IsRegistered({ident->store, ident->incarnation})) return false;
+    ORRERY_PROBE(runtime_.probes, "server.join.had_registered");
+    return true;
   }
 
   /// The file CLUSTER may be older than any store's address.

@@ -136,6 +136,11 @@ Status IdChoice::CheckMayReplace(StoreId store) {
                       address_, store.value(), obstacle)};
 }
 
+bool IdChoice::IsRegistered(StoreLife life) {
+  // No release lists incarnations, but each takes a heartbeat only from the registered one.
+  return pd_.Report(StoreReport{.life = life}, Soon()).ok();
+}
+
 Result<StoreId> IdChoice::ChooseId() {
   if (const StoreId owner = OwnerOfAddress(); owner.valid()) {
     ORRERY_RETURN_IF_ERROR(CheckMayReplace(owner));

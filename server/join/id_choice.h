@@ -32,6 +32,8 @@ class IdChoice {
   Status CheckSettings(const SettingMap& own);
   /// Ok if the cluster keeps every majority without the directory that `store` has had so far.
   Status CheckMayReplace(StoreId store);
+  /// Whether this is the directory with which the store has registered last. False also if PD does not say.
+  bool IsRegistered(StoreLife life);
   /// The owner's id if it may be replaced, and a new one if the address has no owner.
   Result<StoreId> ChooseId();
   /// A provisional one.
