@@ -206,7 +206,8 @@ StoreObserver* ClusterOracle::ObserverOf(StoreId store) {
 
 void ClusterOracle::WatchDisk(StoreId store, const sim::SimDisk& disk) {
   ObserverOf(store);
-  eyes_.at(store)->durability.emplace(disk);
+  // It outlives a boot, so that it can tell a merge that begins from one that the store has loaded.
+  if (std::optional<LogDurability>& durability = eyes_.at(store)->durability; !durability) durability.emplace(disk);
 }
 
 void ClusterOracle::OnDiskLost(StoreId store) {

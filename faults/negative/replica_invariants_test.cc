@@ -32,7 +32,8 @@ struct WatchedStore {
 
   sim::SimDisk disk{{.random = Random(1)}};
   std::unique_ptr<sim::SimFile> log;
-  ClusterOracle oracle{[](StoreId) { return RaftLaws::Moment{.life = 1}; }};
+  uint64_t boot = 1;
+  ClusterOracle oracle{[this](StoreId) { return RaftLaws::Moment{.life = boot}; }};
 };
 
 TEST_CASE_FIXTURE(WatchedStore, "Replica invariants: two peers lead in one term") {
@@ -85,7 +86,7 @@ TEST_CASE_FIXTURE(WatchedStore, "Replica invariants: a replica reports an unsync
 }
 
 TEST_CASE("Replica invariants: a merge takes effect before a member has synced its part") {
-  const auto merge = [](bool synced) {
+  const auto merge = [](bool synced, bool restarts = false) {
     const std::vector<RegionMember> members = {{.peer = PeerId(1), .life = {.store = StoreId(1)}}};
     const Region source{.id = RegionId(5), .epoch = {2, 1}, .end = "m", .members = members};
     const Region target{.id = RegionId(6), .epoch = {2, 1}, .begin = "m", .members = members};
@@ -95,11 +96,18 @@ TEST_CASE("Replica invariants: a merge takes effect before a member has synced i
     store.OnRegion(target, PeerId(1));
     store.OnMerging(source.id, true);
     watched.WriteLog(synced);
+    if (restarts) {
+      ++watched.boot;
+      watched.oracle.WatchDisk(StoreId(1), watched.disk);
+      store.OnRegion(source, PeerId(1));
+      store.OnMerging(source.id, true);
+    }
     store.OnDestroyed(source.id, PeerId(1));
     store.OnRegion({.id = target.id, .epoch = {3, 1}, .members = members}, PeerId(1));
     return watched.violation();
   };
   CHECK(merge(true).empty());
+  CHECK(merge(true, true).empty());
   CHECK(merge(false) == "merge-durable");
 }
 
