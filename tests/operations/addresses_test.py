@@ -80,7 +80,8 @@ class Names(NamesCase):
         closed = [word for kind in ("status", "redis", "tikv", "pd", "pd-raw", "pd-v2") for word in (f"--{kind}-address", "none")]
         self.join, view = f"db.test:{port}", self.view("db.test=::1")
         self.data(0).mkdir()
-        self.launch(0, [ORRERY, "store", "--join", self.join, "--advertise", self.join, "--data-dir", self.data(0), *closed], **view)
+        command = [ORRERY, "store", "--join", self.join, "--advertise", self.join, "--data-dir", self.data(0), *closed]
+        self.launch(0, command, **view)
         done = self.attempt("ctl", "init", "--endpoints", self.join, "--timeout", 60, **view)
         self.assertEqual(done.exit_code, 0, done.errors)
         self.join = f"127.0.0.1:{port}"

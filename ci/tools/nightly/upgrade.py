@@ -54,7 +54,7 @@ class DifferingStores(StoreProcesses):
 
     differs = False
 
-    def start(self, store: int, *words: object, **options: Any) -> subprocess.Popen[bytes]:  # type: ignore[override]
+    def start(self, store: int, *words: object, **options: Any) -> subprocess.Popen[bytes]:
         own = ("--set", f"placement.versions_kept_ms={10 + store}m") if self.differs else ()
         return super().start(store, *own, *words, **options)
 
