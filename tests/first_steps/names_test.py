@@ -54,6 +54,8 @@ class WrongNames(unittest.TestCase):
                    ("`@`", "merge_after_ms", "merge_later_ms"),
                    ("```toml\n[storage]\n@ = true\n```", "compress", "zstd"),
                    ("```toml\ncluster_id = 7\n[@]\nreplicas = 3\n```", "placement", "placing"),
+                   ("`redis.@`", "password", "passwords"),
+                   ("`orrery ctl config set auth.@=true`", "required", "needed"),
                    ("`orrery ctl config set replicas=3 @=80`", "full_percent", "fullness"))
 
     def test_metrics(self):

@@ -147,12 +147,13 @@ class Names:
             elif name.endswith(".crt") and f'"{name}"' in sources():
                 continue  # A file that the program reads.
             elif DOTTED.fullmatch(name) and (section in self.sections or ("_" in rest and rest in self.key_names)):
-                if not (section == "redis" and rest in self.programs.served.lua_names):
+                served = self.programs.served
+                if name not in served.settings and not (section == "redis" and rest in served.lua_names):
                     keys.append(name)
         yield from (f"the cluster file has no key {key}" for key in keys
                     if key not in self.keys and not self.programs.has_key(key))
         for line in pages.shell_lines(text):
-            names = re.findall(r" ([a-z_]+)=", line.partition("config set")[2])
+            names = re.findall(r" ([a-z_.]+)=", line.partition("config set")[2])
             yield from (f"`ctl config` has no setting {name}" for name in names if name not in self.programs.served.settings)
 
     def _keys_of_file(self, code: str) -> list[str]:
