@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -58,13 +59,19 @@ class ReleasedPd final : public Node {
 
 class PdTestCaller final : public Node {
  public:
-  PdTestCaller(Runtime& runtime, RpcMethod method, std::optional<StatusCode>& outcome,
+  PdTestCaller(Runtime& runtime, std::function<void(PdClient&, Deadline)> call,
                std::vector<StoreId> members = {StoreId(1)})
       : transport_(RpcEnvironment::Of(runtime)), rpc_(transport_), pd_(runtime, rpc_, std::move(members)) {
-    caller_ = runtime.domain.Spawn("caller", [this, &runtime, method, &outcome] {
-      outcome = pd_.Ask(method, "", Deadline::After(runtime.clock.Now(), seconds(5))).code();
+    caller_ = runtime.domain.Spawn("caller", [this, &runtime, call = std::move(call)] {
+      call(pd_, Deadline::After(runtime.clock.Now(), seconds(5)));
     });
   }
+  PdTestCaller(Runtime& runtime, RpcMethod method, std::optional<StatusCode>& outcome,
+               std::vector<StoreId> members = {StoreId(1)})
+      : PdTestCaller(
+            runtime,
+            [method, &outcome](PdClient& pd, Deadline deadline) { outcome = pd.Ask(method, "", deadline).code(); },
+            std::move(members)) {}
   void RequestStop() override {}
 
  private:
@@ -104,30 +111,16 @@ class PdWithoutSettings final : public Node {
   RpcServer server_;
 };
 
-class SettingChanger final : public Node {
- public:
-  SettingChanger(Runtime& runtime, const std::string& name, std::optional<Status>& outcome)
-      : transport_(RpcEnvironment::Of(runtime)), rpc_(transport_), pd_(runtime, rpc_, std::vector{StoreId(1)}) {
-    caller_ = runtime.domain.Spawn("caller", [this, &runtime, name, &outcome] {
-      outcome = ChangeSettings(pd_, {{name, "1"}}, Deadline::After(runtime.clock.Now(), seconds(5))).status();
-    });
-  }
-  void RequestStop() override {}
-
- private:
-  RpcTransport transport_;
-  RpcClient rpc_;
-  PdClient pd_;
-  Task caller_;
-};
-
 TEST_CASE("ChangeSettings: a setting that an old leader does not know asks for finalizing, unless it is misspelt") {
   const auto change = [](const std::string& name) {
     std::optional<Status> outcome;
     sim::World world({.choices = {.seed = 1}});
     world.AddNode(NodeId(1), [](Runtime& runtime) { return std::make_unique<PdWithoutSettings>(runtime); },
                   {.has_engine = false});
-    world.AddNode(NodeId(2), [&](Runtime& runtime) { return std::make_unique<SettingChanger>(runtime, name, outcome); },
+    const auto call = [&](PdClient& pd, Deadline deadline) {
+      outcome = ChangeSettings(pd, {{name, "1"}}, deadline).status();
+    };
+    world.AddNode(NodeId(2), [&](Runtime& runtime) { return std::make_unique<PdTestCaller>(runtime, call); },
                   {.has_engine = false});
     world.BootAll();
     world.RunUntil([&] { return outcome.has_value(); }, seconds(10));
