@@ -10,7 +10,7 @@
 namespace orrery::faults {
 
 /// Checks the invariant "late-request": a request that a client sent to a paused store does not reach its service after
-/// a long pause, by any protocol. Raw requests stand for all, because only clients send them. One object covers one
+/// a long pause, by any protocol. Raw requests stand for all, also those that a store sends. One object covers one
 /// boot of one store. Times are on the simulator's clock. Pure.
 class LateRequestInvariant {
  public:
