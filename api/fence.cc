@@ -30,6 +30,7 @@ const char* FencePhaseName(FencePhase phase) {
     case FencePhase::kComplete: return "complete";
     case FencePhase::kOpen: return "open";
     case FencePhase::kDeleted: return "deleted";
+    case FencePhase::kDropped: return "dropped";
   }
   ORRERY_UNREACHABLE("a fence in no phase");
 }
@@ -49,8 +50,8 @@ std::string Fence::ToString() const {
 
 Status Fence::Validate() const {
   if (job == 0) return InvalidFence("it names no job");
-  if (phase < FencePhase::kClosed || phase > FencePhase::kDeleted) return InvalidFence("the phase is unknown");
-  if (phase == FencePhase::kDeleted && job > kKeyspaceMax) return InvalidFence("there is no such keyspace");
+  if (phase < FencePhase::kClosed || phase > FencePhase::kDropped) return InvalidFence("the phase is unknown");
+  if (phase >= FencePhase::kDeleted && job > kKeyspaceMax) return InvalidFence("there is no such keyspace");
   if (source.size() > kSourceBytesMax) return InvalidFence("the name of the source is too long");
   if (ranges.empty() || ranges.size() > kRangesMax) return InvalidFence("it has no range, or too many");
   ByteView before;
@@ -64,10 +65,11 @@ Status Fence::Validate() const {
   return Status::Ok();
 }
 
-Fence DeletionFence(Keyspace keyspace) {
+Fence DeletionFence(Keyspace keyspace, FencePhase phase) {
+  ORRERY_ASSERT(phase >= FencePhase::kDeleted);
   ORRERY_ASSERT(keyspace != Keyspace());
   return {.job = keyspace.id,
-          .phase = FencePhase::kDeleted,
+          .phase = phase,
           .source = fmt::format("keyspace {}", keyspace.id),
           .ranges = {RowsOfKeyspace(KeyMode::kRaw, keyspace), RowsOfKeyspace(KeyMode::kTransactional, keyspace)}};
 }
@@ -98,8 +100,9 @@ Result<Fence> DecodeFence(Decoder& decoder) {
 }
 
 void Fences::Apply(const Fence& change) {
-  if (change.phase == FencePhase::kDeleted) {
+  if (change.phase >= FencePhase::kDeleted) {
     deleted_.insert(static_cast<uint32_t>(change.job));
+    if (change.phase == FencePhase::kDropped) dropped_.insert(static_cast<uint32_t>(change.job));
     return;
   }
   if (HasFinished(change.job)) return;
@@ -112,7 +115,8 @@ void Fences::Apply(const Fence& change) {
   }
   switch (change.phase) {
     case FencePhase::kClosed:
-    case FencePhase::kDeleted: break;
+    case FencePhase::kDeleted:
+    case FencePhase::kDropped: break;
     case FencePhase::kFilling:
       if (found->phase != FencePhase::kClosed || MeetsOther(*found)) break;
       found->phase = change.phase;
@@ -134,6 +138,7 @@ void Fences::Apply(const Fence& change) {
 void Fences::KeepWithin(ByteView begin, ByteView end) {
   std::erase_if(jobs_, [&](const Fence& fence) { return !fence.Overlaps(begin, end); });
   std::erase_if(deleted_, [&](uint32_t id) { return !DeletionFence(Keyspace{id}).Overlaps(begin, end); });
+  std::erase_if(dropped_, [&](uint32_t id) { return !deleted_.contains(id); });
 }
 
 void Fences::Absorb(const Fences& other) {
@@ -152,6 +157,7 @@ void Fences::Absorb(const Fences& other) {
     if (!HasFinished(job)) Finish(job);
   }
   deleted_.insert(other.deleted_.begin(), other.deleted_.end());
+  dropped_.insert(other.dropped_.begin(), other.dropped_.end());
 }
 
 Status Fences::CheckOpen(ByteView begin, ByteView end, uint64_t except_job) const {
@@ -198,10 +204,11 @@ void Fences::Finish(uint64_t job) {
 
 Bytes Fences::Encode() const {
   Bytes bytes = EncodeJobs();
-  if (deleted_.empty()) return bytes;
   Encoder encoder(bytes);
-  encoder.Varint(deleted_.size());
-  for (const uint32_t id : deleted_) encoder.Fixed32(id);
+  for (const std::set<uint32_t>* keyspaces : {&deleted_, &dropped_}) {
+    if (!keyspaces->empty()) encoder.Varint(keyspaces->size());
+    for (const uint32_t id : *keyspaces) encoder.Fixed32(id);
+  }
   return bytes;
 }
 
@@ -224,10 +231,13 @@ Result<Fences> Fences::Decode(ByteView bytes) {
   for (uint64_t left = decoder.Varint(); left > 0 && decoder.ok(); --left) {
     fences.finished_.push_back(decoder.Fixed64());
   }
-  for (uint64_t left = decoder.AtEnd() ? 0 : decoder.Varint(); left > 0 && decoder.ok(); --left) {
-    const uint32_t id = decoder.Fixed32();
-    if (id == 0 || id > kKeyspaceMax) return Status(StatusCode::kCorruption, "fences: there is no such keyspace");
-    fences.deleted_.insert(id);
+  for (std::set<uint32_t>* keyspaces : {&fences.deleted_, &fences.dropped_}) {
+    for (uint64_t left = decoder.AtEnd() ? 0 : decoder.Varint(); left > 0 && decoder.ok(); --left) {
+      const uint32_t id = decoder.Fixed32();
+      if (id == 0 || id > kKeyspaceMax) return Status(StatusCode::kCorruption, "fences: there is no such keyspace");
+      keyspaces->insert(id);
+      fences.deleted_.insert(id);
+    }
   }
   ORRERY_RETURN_IF_ERROR(decoder.Finish("fences"));
   return fences;

@@ -14,7 +14,8 @@
 /// (docs/internals/decisions/0017-backup.md). Deleting a keyspace closes it to reads and new data permanently.
 ///
 ///   fence  := job:u64 phase:u8 start:varint commit:varint source:length-prefixed count:varint { begin end }
-///   fences := count:varint { fence } count:varint { finished job:u64 } [ count:varint { deleted keyspace:u32 } ]
+///   fences := count:varint { fence } count:varint { finished job:u64 }
+///             [ count:varint { deleted keyspace:u32 } [ count:varint { dropped keyspace:u32 } ] ]
 namespace orrery {
 
 /// The phases of a job, which only advance. These values are stored: never renumber them.
@@ -26,6 +27,9 @@ enum class FencePhase : uint8_t {
   kOpen = 5,      ///< Used only in changes. It ends a job that is aborted or complete.
   /// Used only in changes, from cluster version 4 on. It deletes the keyspace whose number is in Fence::job.
   kDeleted = 6,
+  /// As kDeleted, from cluster version 5 on. It also drops the keyspace's rows in the region, which ignores all later
+  /// ones. In the log, Fence::commit is the time at which feeds are told of that, or zero if there were no versions.
+  kDropped = 7,
 };
 /// The name of a phase for messages: "closed", "filling" and so on.
 const char* FencePhaseName(FencePhase phase);
@@ -55,7 +59,8 @@ struct Fence {
 };
 
 /// Returns the change after which a region accepts no new data of `keyspace`. Requires: it is not the default keyspace.
-Fence DeletionFence(Keyspace keyspace);
+/// `phase` is kDeleted or kDropped.
+Fence DeletionFence(Keyspace keyspace, FencePhase phase = FencePhase::kDeleted);
 
 void EncodeFence(const Fence& fence, Encoder& encoder);
 /// kCorruption if malformed or invalid.
@@ -80,6 +85,8 @@ class Fences {
   Status CheckOpen(ByteView row_key) const;
   /// Checks a read, or a write that adds data. Fails with kInvalidArgument if the row's keyspace is deleted.
   Status CheckKeyspace(ByteView row_key) const;
+  /// Whether the row's keyspace is in the phase kDropped.
+  bool IsDropped(ByteView row_key) const { return !dropped_.empty() && dropped_.contains(KeyspaceOfRow(row_key).id); }
   /// Returns the job's fence, or null if it has none in this region. The pointer is valid until the next change.
   const Fence* Find(uint64_t job) const;
   bool HasFinished(uint64_t job) const;
@@ -100,6 +107,7 @@ class Fences {
   std::vector<Fence> jobs_;
   std::vector<uint64_t> finished_;  ///< The ids of recently ended jobs, the oldest first.
   std::set<uint32_t> deleted_;
+  std::set<uint32_t> dropped_;  ///< A part of `deleted_`.
 };
 
 }  // namespace orrery

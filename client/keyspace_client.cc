@@ -21,9 +21,9 @@ namespace {
 
 constexpr Duration kDeletionPoll = milliseconds(50);
 
-/// Afterwards no region serves reads or takes new data of the keyspace.
-Status CloseKeyspace(RegionCaller& regions, FunctionRef<Deadline()> next_deadline) {
-  const Fence fence = DeletionFence(regions.keyspace());
+/// Brings all regions of the keyspace into `phase`. Afterwards none serves its reads or takes new data.
+Status FenceKeyspace(RegionCaller& regions, FencePhase phase, FunctionRef<Deadline()> next_deadline) {
+  const Fence fence = DeletionFence(regions.keyspace(), phase);
   backuppb::FenceRequest request;
   Encoder encoder(*request.mutable_change());
   EncodeFence(fence, encoder);
@@ -92,7 +92,7 @@ Result<KeyspaceList> AwaitDeletion(Runtime& runtime, PdClient& pd, const Keyspac
   return Status(StatusCode::kCompacted, "the cluster was since put back to an earlier state, which has the keyspace");
 }
 
-/// For clusters whose placement driver does not finish deletions.
+/// For clusters whose placement driver does not finish deletions, and whose stores do not drop keyspaces.
 Result<KeyspaceList> EraseAndRemoveName(Runtime& runtime, RpcClient& rpc, PdClient& pd, const ClientOptions& options,
                                         const KeyspaceOverview& keyspace, FunctionRef<Deadline()> next_deadline) {
   // With the number 0 nothing is deleted. It shows whether the request is known, and allowed to this user.
@@ -101,7 +101,12 @@ Result<KeyspaceList> EraseAndRemoveName(Runtime& runtime, RpcClient& rpc, PdClie
   if (tried.code() != StatusCode::kNotFound) ORRERY_RETURN_IF_ERROR(tried);
   ORRERY_ASSIGN_OR_RETURN(const Moment present, CheckMoment(pd, {}, next_deadline()));
   return AsOneChange([&]() -> Result<KeyspaceList> {
-    ORRERY_RETURN_IF_ERROR(EraseKeyspace(runtime, rpc, options, present.era != 0, next_deadline));
+    const bool has_fences = present.era != 0;
+    KvClient kv(runtime, rpc, options);
+    RegionCaller regions(runtime, rpc, options);
+    if (has_fences) ORRERY_RETURN_IF_ERROR(FenceKeyspace(regions, FencePhase::kDeleted, next_deadline));
+    ORRERY_RETURN_IF_ERROR(EraseRawKeys(kv, has_fences, next_deadline));
+    ORRERY_RETURN_IF_ERROR(EraseTransactionalKeys(regions, next_deadline));
     return pd.Call<KeyspaceList>(PdAdminMethod::kDeleteKeyspace, EncodePd(keyspace), next_deadline());
   });
 }
@@ -149,14 +154,13 @@ Result<bool> HoldsRows(RegionCaller& regions, KeySpan rows, Deadline deadline) {
   return false;
 }
 
-Status EraseKeyspace(Runtime& runtime, RpcClient& rpc, const ClientOptions& options, bool closes,
+Status EraseKeyspace(Runtime& runtime, RpcClient& rpc, const ClientOptions& options,
                      FunctionRef<Deadline()> next_deadline) {
   ORRERY_ASSERT(options.keyspace != Keyspace());
-  KvClient kv(runtime, rpc, options);
   RegionCaller regions(runtime, rpc, options);
-  if (closes) ORRERY_RETURN_IF_ERROR(CloseKeyspace(regions, next_deadline));
-  ORRERY_RETURN_IF_ERROR(EraseRawKeys(kv, closes, next_deadline));
-  return EraseTransactionalKeys(regions, next_deadline);
+  // All regions are closed first, or a reader in one could take a transaction for lost whose primary key was dropped.
+  ORRERY_RETURN_IF_ERROR(FenceKeyspace(regions, FencePhase::kDeleted, next_deadline));
+  return FenceKeyspace(regions, FencePhase::kDropped, next_deadline);
 }
 
 Result<KeyspaceList> DeleteKeyspace(Runtime& runtime, RpcClient& rpc, PdClient& pd, ClientOptions options,

@@ -29,10 +29,10 @@ Result<KeyspaceDeletions> ListKeyspaceDeletions(PdClient& pd, Deadline deadline)
 /// closed keys and deleted keyspaces. Stores of release 0.4.0 and earlier make it fail with kVersionMismatch.
 Result<bool> HoldsRows(RegionCaller& regions, KeySpan rows, Deadline deadline);
 
-/// Erases the raw and the transactional data of `options.keyspace`, but leaves its name. If `closes` is set, which
-/// needs cluster version 4, it first makes the regions refuse the keyspace's reads and new data permanently. Each step
-/// gets a new deadline from `next_deadline`. Requires: it is not the default keyspace.
-Status EraseKeyspace(Runtime& runtime, RpcClient& rpc, const ClientOptions& options, bool closes,
+/// Makes the regions refuse the reads and new data of `options.keyspace` permanently, and then drop its rows. It leaves
+/// the name. Each step gets a new deadline from `next_deadline`. Needs cluster version 5. Requires: it is not the
+/// default keyspace.
+Status EraseKeyspace(Runtime& runtime, RpcClient& rpc, const ClientOptions& options,
                      FunctionRef<Deadline()> next_deadline);
 
 /// Deletes a keyspace with all its data, and returns the remaining keyspaces. From cluster version 5 on, it has PD

@@ -75,9 +75,12 @@ class BlockingIterator final : public EngineIterator {
 }  // namespace
 
 BlockingReader::BlockingReader(const EngineSnapshot& snapshot)
-    : core_(RocksSnapshotOf(snapshot).core()), snapshot_(RocksSnapshotOf(snapshot).pinned()) {}
+    : core_(RocksSnapshotOf(snapshot).core()),
+      snapshot_(RocksSnapshotOf(snapshot).pinned()),
+      dropped_(RocksSnapshotOf(snapshot).dropped()) {}
 
 Result<std::optional<Bytes>> BlockingReader::Get(ColumnFamily family, ByteView key) {
+  if (dropped_ != nullptr && dropped_->Contains(family, key)) return std::optional<Bytes>();
   rocksdb::ReadOptions read;
   read.snapshot = snapshot_;
   rocksdb::PinnableSlice pinned;
@@ -92,7 +95,9 @@ std::optional<Result<std::optional<Bytes>>> BlockingReader::TryGet(ColumnFamily 
 }
 
 std::unique_ptr<EngineIterator> BlockingReader::NewIterator(const KeyRange& range) {
-  return std::make_unique<BlockingIterator>(core_, snapshot_, range);
+  return NewIteratorAround(dropped_, range, [this](const KeyRange& part) {
+    return std::make_unique<BlockingIterator>(core_, snapshot_, part);
+  });
 }
 
 Status BlockingReader::ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) {

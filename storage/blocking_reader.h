@@ -8,6 +8,7 @@ class Snapshot;
 
 namespace orrery {
 
+class DroppedRanges;
 struct RocksCore;
 
 /// Reads of one state for threads that have no fibers: whoever asks waits for the disk himself. Any number of threads
@@ -25,6 +26,7 @@ class BlockingReader final : public EngineReader {
  private:
   RocksCore& core_;
   const rocksdb::Snapshot* snapshot_;
+  const DroppedRanges* dropped_;  ///< May be null.
 };
 
 }  // namespace orrery

@@ -20,6 +20,10 @@ constexpr int kColumnFamilyCount = 5;
 /// The families whose rows belong to regions.
 inline constexpr std::array kReplicatedFamilies = {ColumnFamily::kData, ColumnFamily::kLock, ColumnFamily::kWrite};
 
+constexpr bool IsReplicated(ColumnFamily family) {
+  return family >= ColumnFamily::kData;
+}
+
 /// As RocksDB knows them. The first must be "default": RocksDB insists on having it.
 constexpr std::array<std::string_view, kColumnFamilyCount> kColumnFamilyNames = {"default", "raft", "data", "lock",
                                                                                  "write"};

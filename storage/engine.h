@@ -111,6 +111,10 @@ class EngineSnapshot : public EngineReader {
   virtual const CachedKey* TryGetNewestUnlocked(ByteView /*row_key*/) { return nullptr; }
   /// Offers the value that the version `at` refers to, to be kept while that version is the newest. Never suspends.
   virtual void CacheLongValue(ByteView /*row_key*/, uint64_t /*at*/, ByteView /*value*/) {}
+  /// Promises to read only the keys [begin, end) of the replicated families, so that dropping other ranges need not
+  /// wait for this snapshot. An empty `end` is no bound. The snapshot keeps `owner`, which holds the bounds. Never
+  /// suspends.
+  virtual void Confine(const std::shared_ptr<const void>& /*owner*/, ByteView /*begin*/, ByteView /*end*/) {}
 };
 
 /// Replaces ranges by streamed content, crash-safely. Made by Engine::BeginImport; destroying it unfinished drops what
@@ -153,7 +157,8 @@ class Engine : public EngineReader {
  public:
   /// Applies a batch in memory and queues it for the log: readers see it on return, it is durable after the next
   /// Sync. Batches become durable in the order of Apply: a crash keeps a prefix. A few microseconds. Never
-  /// suspends. kBusy if memory is full: nothing was done, try again a little later. Only the Committer calls this.
+  /// suspends. kBusy if memory is full, or if it puts a row into a range that is still being dropped (see
+  /// WriteBatch::DeleteRange): nothing was done, try again a little later. Only the Committer calls this.
   virtual Status Apply(const WriteBatch& batch) = 0;
   /// Everything applied before the call is durable on return. One fsync. Suspends (lane kCommit). One at a time.
   /// Only the Committer calls this.

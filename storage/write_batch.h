@@ -51,8 +51,10 @@ class WriteBatch {
   /// The value is `head`, then `tail`.
   void Put(ColumnFamily family, ByteView key, ByteView head, ByteView tail);
   void Delete(ColumnFamily family, ByteView key);
-  /// Removes every key in [begin, end) that is there when the batch is applied. Costs as much as deleting them one by
-  /// one, on the loop: to empty a large range, import nothing into it. Requires: begin <= end.
+  /// Removes every key in [begin, end) that is there when the batch is applied. In a replicated family this *drops* the
+  /// range: its rows vanish at once, their space returns later, and until then no row can be put there. In another
+  /// family, or if the batch also puts rows into the range, it costs as much as deleting the keys one by one, on the
+  /// loop. Requires: begin <= end.
   void DeleteRange(ColumnFamily family, ByteView begin, ByteView end);
   void Add(const Change& change);
   /// Until the next call, values that are put as views into `origins` become excerpts. They are borrowed until then.

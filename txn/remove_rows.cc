@@ -82,6 +82,30 @@ Result<bool> RemoveSomeRows(Leaders& leaders, RegionId region, ByteView begin, B
   return false;
 }
 
+Status DropKeyspace(Leaders& leaders, Turn& turn, Keyspace keyspace, Deadline deadline) {
+  const Region& region = turn.snapshot().region();
+  const Fences* const fences = turn.snapshot().fences();
+  Fence change = DeletionFence(keyspace, FencePhase::kDropped);
+  if (fences == nullptr || !fences->deleted_keyspaces().contains(keyspace.id)) {
+    return {StatusCode::kConflict, ToString(region) + " has not closed " + change.source};
+  }
+  for (KeySpan& keys : change.ranges) {
+    keys.begin = std::max(keys.begin, region.begin);
+    if (!region.end.empty()) keys.end = std::min(keys.end, region.end);
+  }
+  const KeySpan versions = change.ranges.back();
+  std::erase_if(change.ranges, [](const KeySpan& keys) { return keys.empty(); });
+  if (change.ranges.empty())
+    return {StatusCode::kInvalidArgument, ToString(region) + " has no keys of " + change.source};
+  ORRERY_ASSIGN_OR_RETURN(const bool has_versions, HasRows(turn.snapshot(), versions.begin, versions.end));
+  if (!has_versions) return turn.ChangeFence(change);
+  // As in EraseForFeeds. The feeds of the keyspace have ended, and those of all keys cover its first one.
+  ORRERY_RETURN_IF_ERROR(leaders.TakeTimestamp(deadline).status());
+  change.commit = leaders.lock_table().largest_read().Next();
+  const LockTable::Hold in_memory = leaders.lock_table().Lock({versions.begin}, change.commit);
+  return turn.ChangeFence(change);
+}
+
 Result<bool> HasRows(const RegionSnapshot& snapshot, ByteView begin, ByteView end) {
   for (const ColumnFamily family : kReplicatedFamilies) {
     const std::unique_ptr<EngineIterator> row = snapshot.Scan(family, begin, end);

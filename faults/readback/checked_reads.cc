@@ -111,6 +111,9 @@ class CheckedSnapshot final : public EngineSnapshot {
   std::unique_ptr<EngineIterator> NewScan(const KeyRange& range, uint64_t at) override {
     return CheckIterator(snapshot_->NewScan(range, at), range, check_, at != 0);
   }
+  void Confine(const std::shared_ptr<const void>& owner, ByteView begin, ByteView end) override {
+    snapshot_->Confine(owner, begin, end);
+  }
   Result<std::optional<EngineVersion>> GetNewest(ByteView row_key) override {
     Result<std::optional<EngineVersion>> newest = snapshot_->GetNewest(row_key);
     if (newest.ok()) check_.OnNewest(row_key, *newest);

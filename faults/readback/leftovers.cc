@@ -11,6 +11,7 @@
 #include "raft/region/store/store.h"
 #include "sim/disk/sim_disk.h"
 #include "storage/damage_record.h"
+#include "storage/dropped_ranges.h"
 #include "storage/key_codec.h"
 
 namespace orrery::faults {
@@ -157,6 +158,7 @@ std::optional<Leftover> FindEngineLeftover(Engine& engine, sim::SimDisk& disk, c
   }
   std::optional<Leftover> pending;
   const auto note = [&pending](ByteView key, ByteView) {
+    if (key.starts_with(kDropPrefix)) return true;  // An open does not wait for it.
     pending = Leftover{"import", fmt::format("the import {} is still pending", Printable(key))};
     return false;
   };

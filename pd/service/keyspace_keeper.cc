@@ -134,7 +134,7 @@ Status KeyspaceKeeper::Finish(const KeyspaceOverview& keyspace, Erasure& erasure
     }
     return Deadline::After(now, kErasureStepTimeout.Get());
   };
-  ORRERY_RETURN_IF_ERROR(EraseKeyspace(parts_.runtime, parts_.rpc, OptionsFor(keyspace.id), true, next_deadline));
+  ORRERY_RETURN_IF_ERROR(EraseKeyspace(parts_.runtime, parts_.rpc, OptionsFor(keyspace.id), next_deadline));
   ORRERY_RETURN_IF_ERROR(parts_.leader.DeleteKeyspace(keyspace, next_deadline()).status());
   ORRERY_PROBE(parts_.runtime.probes, "pd.keyspace.deletion_finished");
   ORRERY_LOG(parts_.runtime.log, LogLevel::kInfo, "pd", "keyspace {} (number {}) is deleted", keyspace.name,

@@ -147,10 +147,25 @@ Result<ApplyOutcome> DataMachine::Apply(const LogPosition& at, ByteView command,
       Fences fences = fences_ ? *fences_ : Fences();
       fences.Apply(command_.fence);
       if (!fences_ || fences != *fences_) SetFences(std::move(fences), out);
+      if (command_.fence.phase == FencePhase::kDropped) DropKeyspace(command_.fence, out);
       break;
     }
   }
   return outcome;
+}
+
+/// The leader has cut the ranges of `change` to the region.
+void DataMachine::DropKeyspace(const Fence& change, WriteBatch& out) {
+  ORRERY_PROBE(probes_, "kv.keyspace.dropped");
+  ++row_writes_;
+  std::erase_if(rows_, [&](const RowChangeView& row) { return row.value && fences_->IsDropped(row.key); });
+  for (const KeySpan& keys : change.ranges) {
+    for (const ColumnFamily family : kReplicatedFamilies) out.DeleteRange(family, keys.begin, keys.end);
+  }
+  if (change.commit == Timestamp()) return;
+  ErasedRanges erased = erased_;
+  erased.Add({.keys = change.ranges.back(), .at = change.commit});
+  SetErased(std::move(erased), out);
 }
 
 void DataMachine::RaiseGarbage(const GarbagePoints& points, WriteBatch& out) {
@@ -181,6 +196,8 @@ StatusCode DataMachine::ApplyWrite() {
     journal_.AddWrite(command_.id, command_.comparison_failed);
   }
   if (!command_.rows.empty()) ++row_writes_;
+  // A commit that was decided before the drop would leave a version without its value.
+  if (fences_) std::erase_if(command_.rows, [&](auto& row) { return row.value && fences_->IsDropped(row.key); });
   rows_.insert(rows_.end(), command_.rows.begin(), command_.rows.end());
   return StatusCode::kOk;
 }

@@ -55,6 +55,7 @@ class DataMachine final : public StateMachine {
 
  private:
   StatusCode ApplyWrite();
+  void DropKeyspace(const Fence& change, WriteBatch& out);
   void PutJournal(WriteBatch& out);
   void PutTable(LogIndex index, WriteBatch& out);
   void RaiseGarbage(const GarbagePoints& points, WriteBatch& out);

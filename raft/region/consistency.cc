@@ -46,7 +46,7 @@ void Peer::HashState() {
     ORRERY_PROBE(context_.runtime.probes, "region.consistency.busy");
     return;
   }
-  if (host_.WantStateHashed(*this, applied_, ReplicatedExtras(), context_.engine.TakeSnapshot())) {
+  if (host_.WantStateHashed(*this, applied_, ReplicatedExtras(), AppliedState())) {
     hash_check_.Begin(applied_);
   }
 }

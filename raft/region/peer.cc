@@ -116,17 +116,20 @@ void Peer::Propose(Bytes command, ProposeDone done) {
 }
 
 RegionSnapshot Peer::Snapshot() {
-  if (shared_region_ == nullptr) shared_region_ = std::make_shared<const Region>(region_);
-  return RegionSnapshot(shared_region_, applied_, AppliedState(), AppliedFences());
+  std::unique_ptr<EngineSnapshot> state = AppliedState();
+  return RegionSnapshot(shared_region_, applied_, std::move(state), AppliedFences());
 }
 
 std::unique_ptr<EngineSnapshot> Peer::AppliedState() {
+  if (shared_region_ == nullptr) shared_region_ = std::make_shared<const Region>(region_);
   // While a batch waits for memory the engine still holds the state before it, and so do region_ and applied_.
   if (applies_in_portions()) {
     ORRERY_PROBE(context_.runtime.probes, "region.read.between_portions");
     return apply_queue_.pending().portions->StateBefore();
   }
-  return context_.engine.TakeSnapshot();
+  std::unique_ptr<EngineSnapshot> state = context_.engine.TakeSnapshot();
+  state->Confine(shared_region_, shared_region_->begin, shared_region_->end);
+  return state;
 }
 
 std::shared_ptr<const Fences> Peer::AppliedFences() const {

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "runtime/disk.h"
+#include "storage/dropped_ranges.h"
+#include "storage/for_each_row.h"
 #include "storage/key_codec.h"
 #include "storage/offline/read_only_db.h"
 #include "storage/offline/read_only_env.h"
@@ -74,7 +76,21 @@ Result<OfflineEngine> OfflineEngine::Open(Disk& disk, const StoredPath& director
   ORRERY_ASSIGN_OR_RETURN(const uint64_t format, engine.ReadNumber(kFormatKey));
   ORRERY_RETURN_IF_ERROR(journal::CheckStorageFormat(kEngineFolder, format, reader != nullptr));
   ORRERY_ASSIGN_OR_RETURN(engine.boots_, engine.ReadNumber(kBootKey));
+  ORRERY_RETURN_IF_ERROR(engine.ReadDrops());
   return engine;
+}
+
+Status OfflineEngine::ReadDrops() {
+  std::vector<KeyRange> dropped;
+  const KeyRange records{ColumnFamily::kMeta, Bytes(kDropPrefix), Bytes(kDropPrefix) + '\xff'};
+  ORRERY_RETURN_IF_ERROR(ForEachRow(*this, records, [&](ByteView, ByteView value) -> Status {
+    ORRERY_ASSIGN_OR_RETURN(const PendingImport record, DecodePendingImport(value));
+    ORRERY_ASSIGN_OR_RETURN(const std::vector<KeyRange> ranges, RangesOfDrop(record));
+    dropped.insert(dropped.end(), ranges.begin(), ranges.end());
+    return Status::Ok();
+  }));
+  dropped_ = std::make_shared<const DroppedRanges>(dropped);
+  return Status::Ok();
 }
 
 /// An engine that was ever complete has both of its numbers.
@@ -91,6 +107,7 @@ Result<uint64_t> OfflineEngine::ReadNumber(ByteView key) {
 }
 
 Result<std::optional<Bytes>> OfflineEngine::Get(ColumnFamily family, ByteView key) {
+  if (dropped_ != nullptr && dropped_->Contains(family, key)) return std::optional<Bytes>();
   const std::unique_ptr<rocksdb::WBWIIterator> change(db_->overlay().NewIterator(db_->Handle(family)));
   change->Seek(ToSlice(key));
   if (change->Valid() && ToView(change->Entry().key) == key) {
@@ -109,14 +126,15 @@ std::optional<Result<std::optional<Bytes>>> OfflineEngine::TryGet(ColumnFamily f
 }
 
 std::unique_ptr<EngineIterator> OfflineEngine::NewIterator(const KeyRange& range) {
-  return std::make_unique<OfflineIterator>(db_, range);
+  return NewIteratorAround(dropped_.get(), range,
+                           [db = db_](const KeyRange& part) { return std::make_unique<OfflineIterator>(db, part); });
 }
 
 Status OfflineEngine::ScanNow(const KeyRange& range, FunctionRef<bool(ByteView key, ByteView value)> visit) {
-  OfflineIterator rows(db_, range);
-  rows.SeekToFirst();
-  while (rows.Valid() && visit(rows.key(), rows.value())) rows.Next();
-  return rows.status();
+  const std::unique_ptr<EngineIterator> rows = NewIterator(range);
+  rows->SeekToFirst();
+  while (rows->Valid() && visit(rows->key(), rows->value())) rows->Next();
+  return rows->status();
 }
 
 uint64_t OfflineEngine::last_sequence() const {

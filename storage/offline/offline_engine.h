@@ -8,7 +8,8 @@
 
 namespace orrery {
 class Disk;
-}
+class DroppedRanges;
+}  // namespace orrery
 
 namespace orrery::offline {
 
@@ -46,8 +47,10 @@ class OfflineEngine final : public EngineSnapshot {
   explicit OfflineEngine(std::shared_ptr<const ReadOnlyDb> db) : db_(std::move(db)) {}
 
   Result<uint64_t> ReadNumber(ByteView key);
+  Status ReadDrops();
 
   std::shared_ptr<const ReadOnlyDb> db_;
+  std::shared_ptr<const DroppedRanges> dropped_;  ///< Null only while it is being opened.
   uint64_t boots_ = 0;
 };
 

@@ -48,6 +48,15 @@ rocksdb::Status WriteInPlace(rocksdb::DB& db, const rocksdb::WriteOptions& optio
   return written;
 }
 
+bool PutsInto(const WriteBatch& batch, const KeyRange& range) {
+  bool puts = false;
+  batch.ForEach([&](const WriteBatch::Change& change) {
+    puts |= change.kind == WriteBatch::Kind::kPut && change.family == range.family && range.begin <= change.key &&
+            change.key < range.end;
+  });
+  return puts;
+}
+
 }  // namespace
 
 Status FromRocks(const rocksdb::Status& status) {
@@ -57,6 +66,7 @@ Status FromRocks(const rocksdb::Status& status) {
 
 RocksCore::~RocksCore() {
   pacer.Stop();
+  drops.Stop();
   journal.StopKeeper();
   maintenance.Reset();
   watch.Reset();
@@ -133,7 +143,7 @@ Status RocksCore::WriteStatus(const Status& status, const char* what) {
   return told;
 }
 
-Status RocksCore::ExpandRanges(const WriteBatch& batch, WriteBatch* expanded) {
+Status RocksCore::ExpandRanges(const WriteBatch& batch, WriteBatch* expanded, std::vector<KeyRange>* dropped) {
   rocksdb::Status status;
   std::set<std::pair<ColumnFamily, Bytes>> put;  // By this batch: not in the database yet.
   batch.ForEach([&](const WriteBatch::Change& change) {
@@ -144,6 +154,9 @@ Status RocksCore::ExpandRanges(const WriteBatch& batch, WriteBatch* expanded) {
     }
     if (change.kind == WriteBatch::Kind::kDelete) return expanded->Delete(change.family, change.key);
     ORRERY_ASSERT(log->AllowsRangeDeletion(change.family));
+    if (change.key >= change.value) return;
+    KeyRange range{.family = change.family, .begin = Bytes(change.key), .end = Bytes(change.value)};
+    if (IsReplicated(range.family) && !PutsInto(batch, range)) return dropped->push_back(std::move(range));
     rocksdb::ReadOptions read = WalkOptions();
     const rocksdb::Slice upper = ToSlice(change.value);
     read.iterate_upper_bound = &upper;
@@ -171,6 +184,7 @@ Status RocksCore::DeleteKeys(const KeyRange& range) {
       rocksdb::ReadOptions read = WalkOptions();
       const rocksdb::Slice upper = ToSlice(range.end);
       if (!range.end.empty()) read.iterate_upper_bound = &upper;
+      read.fill_cache = false;
       const std::unique_ptr<rocksdb::Iterator> rows(db->NewIterator(read, Handle(range.family)));
       for (rows->Seek(ToSlice(next)); rows->Valid() && batch.count() < kDeletePortion; rows->Next()) {
         batch.Delete(range.family, ToView(rows->key()));
@@ -180,10 +194,7 @@ Status RocksCore::DeleteKeys(const KeyRange& range) {
     });
     ORRERY_RETURN_IF_ERROR(WriteStatus(FromRocks(status), "delete range"));
     if (batch.empty()) return Status::Ok();
-    for (Status applied = Apply(batch); !applied.ok(); applied = Apply(batch)) {
-      if (applied.code() != StatusCode::kBusy) return applied;
-      runtime.scheduler.SleepFor(kRetryPause);
-    }
+    ORRERY_RETURN_IF_ERROR(ApplyPatiently(batch));
   }
 }
 
@@ -205,20 +216,23 @@ void RocksCore::ShowImport(const KeyRange& range) {
   observer != nullptr ? observer->OnImport(range) : previous_summary.reset();
 }
 
-Status RocksCore::Apply(const WriteBatch& batch) {
-  if (batch.empty()) return Status::Ok();
+Status RocksCore::Apply(const WriteBatch& batch, std::vector<KeyRange> dropped) {
+  if (batch.empty() && dropped.empty()) return Status::Ok();
+  if (drops.Blocks(batch)) return {StatusCode::kBusy, "engine: the batch writes to a range that is being dropped"};
   rocksdb::Status written;
   WriteBatch expanded;
   const WriteBatch* applied = &batch;
-  if (batch.has_ranges()) {
+  Bytes drop_key;
+  if (batch.has_ranges() || !dropped.empty()) {
     Status status;
     batch.ForEach([&](const WriteBatch::Change& change) {
       if (change.kind != WriteBatch::Kind::kDeleteRange || !status.ok()) return;
       status = journal.Reveal({.family = change.family, .begin = Bytes(change.key), .end = Bytes(change.value)});
     });
     ORRERY_RETURN_IF_ERROR(status);
-    Inline([&] { status = ExpandRanges(batch, &expanded); });
+    Inline([&] { status = ExpandRanges(batch, &expanded, &dropped); });
     ORRERY_RETURN_IF_ERROR(WriteStatus(status, "delete range"));
+    if (!dropped.empty()) drop_key = drops.PutRecord(dropped, expanded);
     if (expanded.empty()) return Status::Ok();
     applied = &expanded;
   }
@@ -241,7 +255,19 @@ Status RocksCore::Apply(const WriteBatch& batch) {
   }
   unsaved_summary.clear();
   if (written_rows != rows_before) present.reset();
-  return WriteStatus(FromRocks(written), "write");
+  ORRERY_RETURN_IF_ERROR(WriteStatus(FromRocks(written), "write"));
+  if (dropped.empty()) return Status::Ok();
+  for (const KeyRange& range : dropped) ShowImport(range);
+  drops.Begin(std::move(drop_key), std::move(dropped));
+  return Status::Ok();
+}
+
+Status RocksCore::ApplyPatiently(const WriteBatch& batch, const std::vector<KeyRange>& dropped) {
+  for (;;) {
+    Status applied = Apply(batch, dropped);
+    if (applied.code() != StatusCode::kBusy) return applied;
+    runtime.scheduler.SleepFor(kRetryPause);
+  }
 }
 
 rocksdb::Status RocksCore::Write(const WriteBatch& batch, WalUse wal_use) {
@@ -273,12 +299,8 @@ Status RocksCore::SaveSyncedSizes() {
 }
 
 Status RocksCore::ApplyDurably(const WriteBatch& batch) {
-  for (;;) {
-    const Status applied_status = Apply(batch);
-    if (applied_status.ok()) return Sync(Lane::kBackground);
-    if (applied_status.code() != StatusCode::kBusy) return applied_status;
-    runtime.scheduler.SleepFor(kRetryPause);
-  }
+  ORRERY_RETURN_IF_ERROR(ApplyPatiently(batch));
+  return Sync(Lane::kBackground);
 }
 
 Status RocksCore::FlushFamily(ColumnFamily family) {

@@ -23,8 +23,11 @@
 #include "storage/rocks/compaction_guard.h"
 #include "storage/rocks/job_errors.h"
 #include "storage/rocks/manifest_guard.h"
+#include "storage/rocks/range_drops.h"
 #include "storage/rocks/rocks_journal.h"
 #include "storage/rocks/rocks_wal.h"
+#include "storage/rocks/state_readers.h"
+#include "storage/rocks/table_purge.h"
 #include "storage/rocks/write_pacer.h"
 #include "storage/wal/synced_sizes.h"
 #include "storage/wal/wal_check.h"
@@ -78,22 +81,24 @@ struct RocksCore {
 
   /// Range deletions become deletions of the keys that are there: RocksDB 7.8's iterators drop the status of a child
   /// when they jump over a range tombstone, so that a block that cannot be read (or is not cached) becomes silently
-  /// missing rows. So none is ever written. Inside RocksDB.
-  Status ExpandRanges(const WriteBatch& batch, WriteBatch* expanded);
+  /// missing rows. So none is ever written. The ranges that can be dropped go to `dropped` instead. Inside RocksDB.
+  Status ExpandRanges(const WriteBatch& batch, WriteBatch* expanded, std::vector<KeyRange>* dropped);
   /// Deletes every key of the ranges, in portions, not atomically. Suspends.
   Status DeleteKeys(const KeyRange& range);
   /// Tells the observer of rows that are about to be written. Does not suspend.
   void Show(const WriteBatch& batch);
   /// The same for rows that were imported.
   void ShowImport(const KeyRange& range);
-  /// Applies on the loop. kBusy when RocksDB would stall. Does not suspend.
-  Status Apply(const WriteBatch& batch);
+  /// Applies on the loop, and drops the ranges `dropped` in the same step. kBusy as Engine::Apply. Does not suspend.
+  Status Apply(const WriteBatch& batch, std::vector<KeyRange> dropped = {});
+  /// Apply, with retries while it is busy. Suspends.
+  Status ApplyPatiently(const WriteBatch& batch, const std::vector<KeyRange>& dropped = {});
   enum class WalUse { kThrough, kBypass };
   /// Puts rows into RocksDB, through its write-ahead log or past it. Inside RocksDB, on the loop.
   rocksdb::Status Write(const WriteBatch& batch, WalUse wal_use);
   /// Makes everything applied so far durable. Suspends.
   Status Sync(Lane lane);
-  /// Apply, with retries while memory is full, and Sync. Suspends.
+  /// ApplyPatiently, and Sync. Suspends.
   Status ApplyDurably(const WriteBatch& batch);
   /// Writes out the memory of one family. Suspends.
   Status FlushFamily(ColumnFamily family);
@@ -126,6 +131,9 @@ struct RocksCore {
   RocksWal wal{*this};
   RocksJournal journal{*this};
   RocksLog* log = &wal;  ///< The one in use. Once the journal is recovered or started, it takes over for good.
+  StateReaders readers;
+  RangeDrops drops{*this};
+  const std::shared_ptr<PurgeFilters> purge_filters = std::make_shared<PurgeFilters>();
   ManifestGuard manifest_guard;
   WritePacer pacer{options};
   // Die behind the DB, the outer one first.

@@ -7,6 +7,7 @@
 #include "runtime/fiber/stage_times.h"
 #include "storage/cache/gap_iterator.h"
 #include "storage/cache/read_cache_audit.h"
+#include "storage/cache/version_keys.h"
 #include "storage/rocks/blob_files.h"
 #include "storage/rocks/rocks_engine_impl.h"
 #include "storage/rocks/rocks_import.h"
@@ -54,6 +55,10 @@ std::shared_ptr<const rocksdb::Snapshot> SharePresent(RocksCore& core) {
   };
   if (core.present == nullptr) core.present.reset(PinNow(core), release);
   return core.present;
+}
+
+bool IsDropped(const DroppedRanges* dropped, ColumnFamily family, ByteView key) {
+  return dropped != nullptr && dropped->Contains(family, key);
 }
 
 }  // namespace
@@ -111,24 +116,35 @@ RocksSnapshot::~RocksSnapshot() {
 }
 
 Result<std::optional<Bytes>> RocksSnapshot::Get(ColumnFamily family, ByteView key) {
+  if (IsDropped(dropped(), family, key)) return std::optional<Bytes>();
   return RocksGet(core_, snapshot_, family, key);
 }
 
 std::optional<Result<std::optional<Bytes>>> RocksSnapshot::TryGet(ColumnFamily family, ByteView key) {
+  if (IsDropped(dropped(), family, key)) return Result<std::optional<Bytes>>(std::optional<Bytes>());
   return RocksTryGet(core_, snapshot_, family, key);
 }
 
 std::unique_ptr<EngineIterator> RocksSnapshot::NewIterator(const KeyRange& range) {
-  return std::make_unique<RocksIterator>(core_, range, snapshot_, false);
+  return NewIteratorAround(dropped(), range, [this](const KeyRange& part) {
+    return std::make_unique<RocksIterator>(core_, part, snapshot_, false);
+  });
 }
 
 std::unique_ptr<EngineIterator> RocksSnapshot::NewScan(const KeyRange& range, uint64_t at) {
   KnownGaps* const gaps = core_.caches.gaps(range.family);
   if (gaps == nullptr) return NewIterator(range);
-  return std::make_unique<GapIterator>(core_, *gaps, range, snapshot_, KnownGaps::View{sequence_, at});
+  return NewIteratorAround(dropped(), range, [this, gaps, at](const KeyRange& part) {
+    return std::make_unique<GapIterator>(core_, *gaps, part, snapshot_, KnownGaps::View{sequence_, at});
+  });
+}
+
+bool RocksSnapshot::HasDroppedVersions(ByteView row_key) const {
+  return dropped_ != nullptr && dropped_->Overlaps({ColumnFamily::kWrite, Bytes(row_key), BehindVersions(row_key)});
 }
 
 Result<std::optional<EngineVersion>> RocksSnapshot::GetNewest(ByteView row_key) {
+  if (HasDroppedVersions(row_key)) return EngineSnapshot::GetNewest(row_key);
   if (const std::optional<EngineVersion>* const known = core_.caches.newest().Find(row_key, sequence_)) {
     ORRERY_PROBE(core_.runtime.probes, "storage.newest_version.cached");
     AuditNewest(core_, snapshot_, row_key, *known, false);
@@ -142,6 +158,7 @@ Result<std::optional<EngineVersion>> RocksSnapshot::GetNewest(ByteView row_key) 
 }
 
 const CachedKey* RocksSnapshot::TryGetNewestUnlocked(ByteView row_key) {
+  if (HasDroppedVersions(row_key) || IsDropped(dropped(), ColumnFamily::kLock, row_key)) return nullptr;
   const CachedKey* const cached = core_.caches.newest().FindUnlocked(row_key, sequence_, [&] {
     const auto lock = TryGet(ColumnFamily::kLock, row_key);
     return lock && lock->ok() && !lock->value();
@@ -151,15 +168,24 @@ const CachedKey* RocksSnapshot::TryGetNewestUnlocked(ByteView row_key) {
 }
 
 Status RocksSnapshot::ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) {
-  return RocksScanNow(core_, snapshot_, range, visit);
+  if (dropped_ == nullptr) return RocksScanNow(core_, snapshot_, range, visit);
+  bool goes_on = true;
+  const auto visit_and_note = [&](ByteView key, ByteView value) { return goes_on = visit(key, value); };
+  for (const KeyRange& part : dropped_->PartsLeft(range)) {
+    if (goes_on) ORRERY_RETURN_IF_ERROR(RocksScanNow(core_, snapshot_, part, visit_and_note));
+  }
+  return Status::Ok();
 }
 
+// Only snapshots know of dropped ranges, so they serve the reads of the replicated families.
 Result<std::optional<Bytes>> RocksEngine::Get(ColumnFamily family, ByteView key) {
+  if (IsReplicated(family)) return RocksSnapshot(*core_).Get(family, key);
   if (const Bytes* const value = core_->journal.FindDeferred(family, key)) return std::optional(*value);
   return RocksGet(*core_, nullptr, family, key);
 }
 
 std::optional<Result<std::optional<Bytes>>> RocksEngine::TryGet(ColumnFamily family, ByteView key) {
+  if (IsReplicated(family)) return RocksSnapshot(*core_).TryGet(family, key);
   if (const Bytes* const value = core_->journal.FindDeferred(family, key)) {
     return Result<std::optional<Bytes>>(std::optional(*value));
   }
@@ -167,12 +193,12 @@ std::optional<Result<std::optional<Bytes>>> RocksEngine::TryGet(ColumnFamily fam
 }
 
 std::unique_ptr<EngineIterator> RocksEngine::NewIterator(const KeyRange& range) {
-  // Its two RocksDB iterators, made at different times, must see one state.
-  return std::make_unique<RocksIterator>(*core_, range, PinNow(*core_), true);
+  const auto state = std::make_shared<RocksSnapshot>(*core_);
+  return NewIteratorOverParts({range}, [state](const KeyRange& whole) { return state->NewIterator(whole); });
 }
 
 Status RocksEngine::ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) {
-  return core_->log->ScanNow(range, visit);
+  return IsReplicated(range.family) ? RocksSnapshot(*core_).ScanNow(range, visit) : core_->log->ScanNow(range, visit);
 }
 
 Result<std::vector<Bytes>> RocksEngine::ReadEntries(RegionId region, LogIndex begin, LogIndex end, size_t bytes_max) {
@@ -191,6 +217,10 @@ Result<std::unique_ptr<RangeImport>> RocksEngine::BeginImport(ByteView import_ke
 
 uint64_t RocksEngine::ApproximateBytes(const KeyRange& range) {
   uint64_t bytes = 0;
+  if (const DroppedRanges* const dropped = core_->drops.dropped().get(); dropped && dropped->Overlaps(range)) {
+    for (const KeyRange& part : dropped->PartsLeft(range)) bytes += ApproximateBytes(part);
+    return bytes;
+  }
   // RocksDB wants an end. Nothing sorts behind this one that a guess would miss.
   static constexpr ByteView kFarEnd("\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff", 16);
   core_->Inline([&] {
@@ -243,6 +273,7 @@ std::vector<EngineFigure> RocksEngine::Figures() {
     for (const auto& [name, ticker] : kCountedHits)
       figures.push_back({.name = name, .value = counted->getTickerCount(ticker)});
   });
+  figures.push_back({.name = "unfinished_drops", .value = core_->drops.size()});
   figures.push_back({.name = "read_steps", .value = core_->read_steps});
   figures.push_back({.name = "read_cache_bytes", .value = core_->caches.bytes()});
   figures.push_back({.name = "lookups", .value = core_->lookups});

@@ -31,15 +31,24 @@ class RocksSnapshot final : public EngineSnapshot {
   void CacheLongValue(ByteView row_key, uint64_t at, ByteView value) override {
     core_.caches.newest().RememberLongValue(row_key, at, value);
   }
+  void Confine(const std::shared_ptr<const void>& owner, ByteView begin, ByteView end) override {
+    reader_.Confine(owner, begin, end);
+  }
 
   RocksCore& core() const { return core_; }
   const rocksdb::Snapshot* pinned() const { return snapshot_; }
+  /// The ranges that are empty in this state, whatever pinned() shows there; null if there are none.
+  const DroppedRanges* dropped() const { return dropped_.get(); }
 
  private:
+  bool HasDroppedVersions(ByteView row_key) const;
+
   RocksCore& core_;
   std::shared_ptr<const rocksdb::Snapshot> pin_;
   const rocksdb::Snapshot* const snapshot_ = pin_.get();
   const uint64_t sequence_ = core_.caches.sequence();
+  const std::shared_ptr<const DroppedRanges> dropped_ = core_.drops.dropped();
+  StateReaders::Reader reader_{core_.readers, sequence_};
 };
 
 class RocksEngine final : public Engine {

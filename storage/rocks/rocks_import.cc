@@ -110,7 +110,15 @@ std::vector<KeyRange> RangesOf(const PendingImport& pending) {
 }
 
 Status Ingest(RocksCore& core, const PendingImport& pending) {
-  for (const KeyRange& range : RangesOf(pending)) ORRERY_RETURN_IF_ERROR(core.DeleteKeys(range));
+  std::vector<KeyRange> replicated;
+  for (const KeyRange& range : RangesOf(pending)) {
+    if (IsReplicated(range.family)) {
+      replicated.push_back(range);
+    } else {
+      ORRERY_RETURN_IF_ERROR(core.DeleteKeys(range));
+    }
+  }
+  if (!replicated.empty()) ORRERY_RETURN_IF_ERROR(core.drops.Clear(std::move(replicated)));
   const bool has_rows =
       std::any_of(pending.files.begin(), pending.files.end(), [](auto& file) { return file.has_rows; });
   while (has_rows) {
@@ -145,6 +153,27 @@ Status SyncStagedNames(RocksCore& core) {
   const size_t slash = folder.rfind('/');
   ORRERY_RETURN_IF_ERROR(core.runtime.disk.SyncDirectory(folder));
   return core.runtime.disk.SyncDirectory(slash == std::string::npos ? "." : folder.substr(0, slash));
+}
+
+/// Drops `ranges` and applies `final_batch` in one durable step, without waiting for the rows to be removed.
+Status DropRanges(RocksCore& core, std::span<const KeyRange> ranges, const WriteBatch& final_batch) {
+  std::vector<KeyRange> dropped;
+  WriteBatch batch;
+  for (const KeyRange& range : ranges) {
+    IsReplicated(range.family) ? dropped.push_back(range) : batch.DeleteRange(range.family, range.begin, range.end);
+  }
+  batch.Append(final_batch);
+  ORRERY_RETURN_IF_ERROR(core.ApplyPatiently(batch, dropped));
+  return core.Sync(Lane::kBackground);
+}
+
+/// Whether DropRanges can do the work of an import without rows. A batch cannot delete a range that has no end, and the
+/// drop would remove what `final_batch` puts into its ranges.
+bool IsPlainDrop(std::span<const KeyRange> ranges, const WriteBatch& final_batch) {
+  bool is_plain =
+      std::ranges::all_of(ranges, [](auto& range) { return IsReplicated(range.family) || !range.end.empty(); });
+  final_batch.ForEach([&](const WriteBatch::Change& change) { is_plain &= !IsReplicated(change.family); });
+  return is_plain;
 }
 
 Bytes PendingKey(ByteView import_key) {
@@ -276,6 +305,7 @@ Status RocksImport::Finish(const WriteBatch& final_batch) {
   ORRERY_ASSERT(complete_);
   ORRERY_ASSERT(!failed_);
   failed_ = true;
+  if (rows_ == 0 && IsPlainDrop(ranges_, final_batch)) return DropRanges(core_, ranges_, final_batch);
   rocksdb::Status status;
   core_.InJob(Lane::kBackground, [&] { status = CloseFile(); });
   ORRERY_RETURN_IF_ERROR(core_.WriteStatus(FromRocks(status), "range import"));
@@ -326,7 +356,14 @@ Status RecoverImports(RocksCore& core) {
   });
   ORRERY_RETURN_IF_ERROR(bad);
   ORRERY_RETURN_IF_ERROR(FromRocks(status));
+  // The drops sort first, so each import finds those that it has to wait for.
   for (const auto& [key, import] : pending) {
+    if (PendingKey(key).starts_with(kDropPrefix)) {
+      ORRERY_PROBE(core.runtime.probes, "storage.drop.resumed_at_open");
+      ORRERY_ASSIGN_OR_RETURN(std::vector<KeyRange> ranges, RangesOfDrop(import));
+      core.drops.Begin(PendingKey(key), std::move(ranges));
+      continue;
+    }
     ORRERY_PROBE(core.runtime.probes, "storage.import.completed_at_open");
     ORRERY_RETURN_IF_ERROR(CompleteImport(core, key, import));
   }

@@ -17,11 +17,12 @@ namespace orrery {
 /// over the rest of the range. Finish:
 ///   1. syncs the last file (the others are, since they were closed);
 ///   2. writes a durable record of ranges, files and final batch: the point of no return;
-///   3. deletes what the ranges hold (key by key, see RocksCore::ExpandRanges), ingests hard links of the files, all
+///   3. drops what the ranges hold (range_drops.h), ingests hard links of the files, all
 ///      families in one step, and looks whether the rows are there (RocksDB 7.8 ignores read errors while it
 ///      reads a file's bounds, and then hides its rows);
 ///   4. applies the final batch and removes the record, durably; 5. removes the files.
-/// An open that finds the record repeats from 3: the files are still there.
+/// An open that finds the record repeats from 3: the files are still there. An import without rows only drops its
+/// ranges, and does not wait for their space.
 class RocksImport final : public RangeImport {
  public:
   RocksImport(RocksCore& core, Bytes import_key, std::span<const KeyRange> ranges);

@@ -411,6 +411,10 @@ Status RocksJournal::Empty(bool is_routine) {
   return MakeCheckpoint(choose_start, is_routine && needed > 1 ? needed : 0);
 }
 
+Status RocksJournal::EndReplay() {
+  return MakeCheckpoint([&] { return writer_->CutTo(JournalLimits(core_.options).kept); }, SIZE_MAX);
+}
+
 void RocksJournal::StartKeeper() {
   keeper_ = core_.runtime.domain.Spawn("engine: journal", [this] { Keep(); });
 }
@@ -419,7 +423,7 @@ void RocksJournal::Keep() {
   const JournalLimits limits(core_.options);
   for (Status status; status.ok();) {
     if (writer_->weight() >= limits.due) {
-      status = MakeCheckpoint([&] { return writer_->CutTo(limits.kept); }, SIZE_MAX);
+      status = EndReplay();
       continue;
     }
     const uint64_t durable = writer_->durable_sequence();

@@ -70,6 +70,7 @@ class RocksJournal final : public RocksLog {
   Status Sync(Lane lane) override;
   Status ScanNow(const KeyRange& range, FunctionRef<bool(ByteView key, ByteView value)> visit) override;
   Status Empty(bool is_routine) override;
+  Status EndReplay() override;
   /// Whether Empty could free more than one segment.
   bool has_garbage() const override { return writer_->files() > 1; }
   void AddFigures(std::vector<EngineFigure>& figures) const override;

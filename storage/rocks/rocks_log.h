@@ -42,6 +42,8 @@ class RocksLog {
   /// Moves all logged changes into tables. With `is_routine`, a busy journal keeps its recent entries, and as many free
   /// files as were needed since the last call. Suspends.
   virtual Status Empty(bool is_routine) = 0;
+  /// Makes everything applied so far durable in tables, so that no recovery replays it. Suspends.
+  virtual Status EndReplay() = 0;
 
   /// Whether the log occupies space that only Empty frees.
   virtual bool has_garbage() const = 0;

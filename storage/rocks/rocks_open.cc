@@ -107,6 +107,8 @@ Status OpenDb(RocksCore& core, bool created) {
     const auto family = static_cast<ColumnFamily>(i);
     families.emplace_back(std::string(ColumnFamilyName(family)), MakeFamilyOptions(core.options, family, cache));
     families.back().options.memtable_factory = NewTreeMemTableFactory();
+    families.back().options.compaction_filter_factory = core.purge_filters;
+    families.back().options.periodic_compaction_seconds = 0;  // With a filter, RocksDB would rewrite all every month.
   }
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;

@@ -21,6 +21,7 @@ class RocksWal final : public RocksLog {
   Status Sync(Lane lane) override;
   Status ScanNow(const KeyRange& range, FunctionRef<bool(ByteView key, ByteView value)> visit) override;
   Status Empty(bool is_routine) override;
+  Status EndReplay() override { return Empty(false); }
   bool has_garbage() const override { return false; }
   void AddFigures(std::vector<EngineFigure>& /*figures*/) const override {}
 

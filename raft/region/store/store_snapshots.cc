@@ -176,7 +176,7 @@ Result<Store::Checksum> Store::ComputeChecksum(RegionId region) {
   Checksum checksum{.applied = peer->applied()};
   const Bytes extras = peer->ReplicatedExtras();
   const std::vector<KeyRange> rows = ReplicatedRows(peer->region().begin, peer->region().end);
-  const std::unique_ptr<EngineSnapshot> snapshot = parts_.engine.TakeSnapshot();
+  const std::unique_ptr<EngineSnapshot> snapshot = peer->AppliedState();
   ORRERY_ASSIGN_OR_RETURN(checksum.state, HashRegionState(*snapshot, rows, extras));
   return checksum;
 }

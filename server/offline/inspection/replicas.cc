@@ -7,6 +7,7 @@
 #include "raft/kv/data_machine.h"
 #include "raft/region/region_keys.h"
 #include "runtime/base/probe.h"
+#include "storage/dropped_ranges.h"
 #include "storage/for_each_row.h"
 
 namespace orrery::inspect {
@@ -103,7 +104,8 @@ Status ReadTombstones(EngineReader& engine, StoreReplicas& store) {
 
 Status ReadImports(EngineReader& engine, StoreReplicas& store) {
   const KeyRange rows{ColumnFamily::kMeta, Bytes(kImportPrefix), Bytes(kImportEnd)};
-  return ForEachRow(engine, rows, [&](ByteView, ByteView value) {
+  return ForEachRow(engine, rows, [&](ByteView key, ByteView value) {
+    if (key.starts_with(kDropPrefix)) return Status::Ok();  // The engine hides its rows.
     ORRERY_ASSIGN_OR_RETURN(store.imports.emplace_back(), DecodePendingImport(value));
     return Status::Ok();
   });

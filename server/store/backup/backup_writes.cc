@@ -16,6 +16,7 @@
 #include "server/store/txn/messages.h"
 #include "server/store/version_gate.h"
 #include "txn/leaders.h"
+#include "txn/remove_rows.h"
 
 // What a restore or an import asks of a store.
 
@@ -102,6 +103,11 @@ Status BackupService::ChangeFence(const backuppb::FenceRequest& request, Deadlin
     ORRERY_RETURN_IF_ERROR(parts_.gate.Require(Feature::kFences, "restoring"));
     if (change->phase == FencePhase::kDeleted) {
       ORRERY_RETURN_IF_ERROR(parts_.gate.Require(Feature::kHistories, "closing a deleted keyspace"));
+    }
+    if (change->phase == FencePhase::kDropped) {
+      ORRERY_RETURN_IF_ERROR(parts_.gate.Require(Feature::kOwnedKeyspaces, "dropping a deleted keyspace"));
+      ORRERY_ASSIGN_OR_RETURN(txn::Turn turn, BeginTurn(request.context(), deadline));
+      return txn::DropKeyspace(parts_.leaders, turn, Keyspace{static_cast<uint32_t>(change->job)}, deadline);
     }
     // Twice: the earlier phase admits writes until the first entry is applied. They stand before the second.
     for (int entries = 0; entries < 2; ++entries) {
