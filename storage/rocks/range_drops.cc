@@ -94,7 +94,7 @@ Status RangeDrops::Clear(std::vector<KeyRange> ranges) {
 
 bool RangeDrops::HasEarlierReaders(const Drop& drop) const {
   return std::ranges::any_of(*drop.large,
-                             [&](const KeyRange& range) { return core_.readers.HasEarlier(drop.state, range); });
+                             [&](const KeyRange& range) { return readers_.HasEarlier(drop.state, range); });
 }
 
 /// While somebody waits for a drop, the round has no others.

@@ -13,6 +13,7 @@
 #include "runtime/fiber/wait_queue.h"
 #include "storage/dropped_ranges.h"
 #include "storage/key_range.h"
+#include "storage/rocks/state_readers.h"
 #include "storage/write_batch.h"
 
 namespace orrery {
@@ -28,6 +29,8 @@ class RangeDrops {
 
   /// What a reader that begins now must leave out; null if nothing.
   const std::shared_ptr<const DroppedRanges>& dropped();
+  /// Every snapshot registers here.
+  StateReaders& readers() { return readers_; }
   /// The number of unfinished drops.
   size_t size() const { return drops_.size(); }
 
@@ -65,6 +68,7 @@ class RangeDrops {
   Status Finish(Drops::iterator drop);
 
   RocksCore& core_;
+  StateReaders readers_;
   Drops drops_;
   std::shared_ptr<const DroppedRanges> dropped_;  ///< Null until it is needed, after every change of `drops_`.
   uint64_t records_ = 0;                          ///< The number of records that this boot has made.

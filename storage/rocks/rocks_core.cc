@@ -11,7 +11,6 @@
 #include "runtime/process.h"
 #include "storage/key_codec.h"
 #include "storage/rocks/rocks_options.h"
-#include "storage/row_observer.h"
 
 namespace orrery {
 namespace {
@@ -198,24 +197,6 @@ Status RocksCore::DeleteKeys(const KeyRange& range) {
   }
 }
 
-void RocksCore::Show(const WriteBatch& batch) {
-  if (observer != nullptr) {
-    observer->OnWrite(batch);
-    if (const std::optional<Bytes> summary = observer->TakeSummary()) {
-      unsaved_summary.clear();
-      Encoder(unsaved_summary).Fixed64(boot).Raw(*summary);
-    }
-  } else if (previous_summary) {
-    batch.ForEach([this](const WriteBatch::Change& change) {
-      if (change.kind == WriteBatch::Kind::kPut && change.family >= ColumnFamily::kData) previous_summary.reset();
-    });
-  }
-}
-
-void RocksCore::ShowImport(const KeyRange& range) {
-  observer != nullptr ? observer->OnImport(range) : previous_summary.reset();
-}
-
 Status RocksCore::Apply(const WriteBatch& batch, std::vector<KeyRange> dropped) {
   if (batch.empty() && dropped.empty()) return Status::Ok();
   if (drops.Blocks(batch)) return {StatusCode::kBusy, "engine: the batch writes to a range that is being dropped"};
@@ -236,10 +217,10 @@ Status RocksCore::Apply(const WriteBatch& batch, std::vector<KeyRange> dropped) 
     if (expanded.empty()) return Status::Ok();
     applied = &expanded;
   }
-  Show(*applied);
-  if (!unsaved_summary.empty()) {
+  observed.Show(*applied, boot);
+  if (!observed.unsaved_summary().empty()) {
     if (applied != &expanded) expanded = batch;
-    expanded.Put(ColumnFamily::kMeta, kSummaryKey, unsaved_summary);
+    expanded.Put(ColumnFamily::kMeta, kSummaryKey, observed.unsaved_summary());
     applied = &expanded;
   }
   const uint64_t rows_before = written_rows;
@@ -253,11 +234,11 @@ Status RocksCore::Apply(const WriteBatch& batch, std::vector<KeyRange> dropped) 
     ORRERY_PROBE(runtime.probes, "storage.engine.write_stall");
     return FromRocks(written);
   }
-  unsaved_summary.clear();
+  observed.NoteSaved();
   if (written_rows != rows_before) present.reset();
   ORRERY_RETURN_IF_ERROR(WriteStatus(FromRocks(written), "write"));
   if (dropped.empty()) return Status::Ok();
-  for (const KeyRange& range : dropped) ShowImport(range);
+  for (const KeyRange& range : dropped) observed.ShowReplaced(range);
   drops.Begin(std::move(drop_key), std::move(dropped));
   return Status::Ok();
 }

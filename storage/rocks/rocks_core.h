@@ -23,10 +23,10 @@
 #include "storage/rocks/compaction_guard.h"
 #include "storage/rocks/job_errors.h"
 #include "storage/rocks/manifest_guard.h"
+#include "storage/rocks/observed_rows.h"
 #include "storage/rocks/range_drops.h"
 #include "storage/rocks/rocks_journal.h"
 #include "storage/rocks/rocks_wal.h"
-#include "storage/rocks/state_readers.h"
 #include "storage/rocks/table_purge.h"
 #include "storage/rocks/write_pacer.h"
 #include "storage/wal/synced_sizes.h"
@@ -85,10 +85,6 @@ struct RocksCore {
   Status ExpandRanges(const WriteBatch& batch, WriteBatch* expanded, std::vector<KeyRange>* dropped);
   /// Deletes every key of the ranges, in portions, not atomically. Suspends.
   Status DeleteKeys(const KeyRange& range);
-  /// Tells the observer of rows that are about to be written. Does not suspend.
-  void Show(const WriteBatch& batch);
-  /// The same for rows that were imported.
-  void ShowImport(const KeyRange& range);
   /// Applies on the loop, and drops the ranges `dropped` in the same step. kBusy as Engine::Apply. Does not suspend.
   Status Apply(const WriteBatch& batch, std::vector<KeyRange> dropped = {});
   /// Apply, with retries while it is busy. Suspends.
@@ -131,7 +127,6 @@ struct RocksCore {
   RocksWal wal{*this};
   RocksJournal journal{*this};
   RocksLog* log = &wal;  ///< The one in use. Once the journal is recovered or started, it takes over for good.
-  StateReaders readers;
   RangeDrops drops{*this};
   const std::shared_ptr<PurgeFilters> purge_filters = std::make_shared<PurgeFilters>();
   ManifestGuard manifest_guard;
@@ -158,9 +153,7 @@ struct RocksCore {
   std::set<Bytes> imports;  ///< Keys of the unfinished ones.
   uint64_t staged_files = 0;
   std::shared_ptr<const rocksdb::Snapshot> present;  ///< Null until it is needed, after every change.
-  RowObserver* observer = nullptr;
-  std::optional<Bytes> previous_summary;  ///< What Engine::Observe returns.
-  Bytes unsaved_summary;                  ///< The next value of kSummaryKey; empty: none.
+  ObservedRows observed;
   ReadCaches caches{options.block_cache_bytes};
   uint64_t read_steps = 0;        ///< Lookups, and entries that iterators have passed, of reads on behalf of the loop.
   uint64_t lookups = 0;           ///< Of single keys.

@@ -48,7 +48,7 @@ class RocksSnapshot final : public EngineSnapshot {
   const rocksdb::Snapshot* const snapshot_ = pin_.get();
   const uint64_t sequence_ = core_.caches.sequence();
   const std::shared_ptr<const DroppedRanges> dropped_ = core_.drops.dropped();
-  StateReaders::Reader reader_{core_.readers, sequence_};
+  StateReaders::Reader reader_{core_.drops.readers(), sequence_};
 };
 
 class RocksEngine final : public Engine {
@@ -72,10 +72,7 @@ class RocksEngine final : public Engine {
   bool HoldsAgedEntries(RegionId region) override { return core_->journal.HoldsAgedEntries(region); }
   Result<std::vector<Bytes>> ReadEntries(RegionId region, LogIndex begin, LogIndex end, size_t bytes_max) override;
   EngineBacklog Backlog() override;
-  std::optional<Bytes> Observe(RowObserver* observer) override {
-    core_->observer = observer;
-    return std::exchange(core_->previous_summary, std::nullopt);
-  }
+  std::optional<Bytes> Observe(RowObserver* observer) override { return core_->observed.Observe(observer); }
   uint64_t Reclaims() override { return core_->reclaims; }
   Status Compact(FunctionRef<bool(uint64_t)> has_room) override;
   Status Scrub(FunctionRef<void(uint64_t)> after_file) override;

@@ -327,7 +327,7 @@ Status CompleteImport(RocksCore& core, ByteView import_key, const PendingImport&
   ORRERY_RETURN_IF_ERROR(core.WriteStatus(Ingest(core, pending), "ingest"));
   ORRERY_PROBE(core.runtime.probes, "storage.import.ingested");
   core.log->NoteIngested(pending);
-  for (const KeyRange& range : RangesOf(pending)) core.ShowImport(range);
+  for (const KeyRange& range : RangesOf(pending)) core.observed.ShowReplaced(range);
   core.present.reset();
   for (const KeyRange& range : RangesOf(pending)) core.caches.OnReplaced(range);
   Result<WriteBatch> batch = WriteBatch::Decode(pending.final_batch);

@@ -166,7 +166,8 @@ Status BeginBoot(RocksCore& core) {
   ORRERY_RETURN_IF_ERROR(
       journal::CheckStorageFormat(core.options.folder, format, log_format == kJournaledStorageFormat));
   ORRERY_ASSIGN_OR_RETURN(const uint64_t boot, ReadNumber(core, kBootKey));
-  ORRERY_ASSIGN_OR_RETURN(core.previous_summary, ReadSummary(core, boot));
+  ORRERY_ASSIGN_OR_RETURN(std::optional<Bytes> summary, ReadSummary(core, boot));
+  core.observed.Resume(std::move(summary));
   core.boot = boot + 1;
   WriteBatch batch;
   batch.Put(ColumnFamily::kMeta, kFormatKey, EncodeNumber(log_format));
