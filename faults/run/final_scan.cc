@@ -115,10 +115,19 @@ std::optional<Leftover> FindUncutLog(StoreId id, StoreData& data) {
   return std::nullopt;
 }
 
+std::optional<Leftover> FindUnfinishedDrop(StoreId id, Engine& engine) {
+  for (const EngineFigure& figure : engine.Figures()) {
+    if (std::string_view(figure.name) != "unfinished_drops" || figure.value == 0) continue;
+    return Leftover{"drop", fmt::format("store {} has not finished {} drops of ranges", id.value(), figure.value)};
+  }
+  return std::nullopt;
+}
+
 std::optional<Leftover> FindDueWork(SimCluster& cluster, const DueBy& due) {
   std::vector<ScannedRows> all;
   for (const auto& [store, layers] : WorkingStores(cluster)) {
     if (std::optional<Leftover> log = FindUncutLog(store, layers.data)) return log;
+    if (std::optional<Leftover> drop = FindUnfinishedDrop(store, layers.data.store().parts().engine)) return drop;
     std::optional<ScannedRows> rows = ReadAllRows(cluster.world().DiskOf(NodeIdOf(store)), store, layers.data.store());
     if (rows) all.push_back(*std::move(rows));
   }

@@ -210,6 +210,24 @@ TEST_CASE("Data machine: closed keys stay closed when a region that never had a 
   CHECK(target.machine->fences()->CheckOpen("c").ok());
 }
 
+TEST_CASE("Data machine: a dropped keyspace loses its rows and takes no later ones, however the log is cut") {
+  const auto put = [](uint32_t keyspace, ByteView key) {
+    return Put(WriteId(), RowKey(KeyMode::kRaw, Keyspace{keyspace}, key), "v");
+  };
+  const std::vector<Entry> log = {
+      {put(2, "earlier"), put(3, "kept")},
+      {put(2, "before"), EncodeFenceChange(DeletionFence(Keyspace{2}, FencePhase::kDropped))},
+      {put(2, "late")}};
+  for (size_t cut = 1; cut < log.size(); ++cut) {
+    Replica replica;
+    replica.Apply(std::span(log).first(cut));
+    replica.Restart();
+    replica.Apply(std::span(log).subspan(cut));
+    REQUIRE(replica.data().size() == 1);
+    CHECK(KeyspaceOfRow(replica.data().begin()->first).id == 3);
+  }
+}
+
 TEST_CASE("Data machine: bytes that are no command, and damaged rows, are corruption") {
   Replica replica;
   WriteBatch batch;

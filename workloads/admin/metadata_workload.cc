@@ -50,9 +50,18 @@ Status CheckRefusesAll(WorkloadClient& client, const ClientOptions& options, con
 }
 
 /// Reads below the clients' interface, which refuses a deleted keyspace. Suspends.
-Result<bool> HasRawRows(WorkloadClient& client, const ClientOptions& options, Deadline deadline) {
+Result<bool> HasRows(WorkloadClient& client, const ClientOptions& options, KeyMode mode, Deadline deadline) {
   RegionCaller regions(client.runtime, *client.rpc, options);
-  return HoldsRows(regions, RowsOfKeyspace(KeyMode::kRaw, options.keyspace), deadline);
+  return HoldsRows(regions, RowsOfKeyspace(mode, options.keyspace), deadline);
+}
+
+/// Writes `key` raw and in a transaction, there with a value that needs a row of its own. Suspends.
+Status FillKeyspace(WorkloadClient& client, const ClientOptions& options, const Bytes& key, Deadline deadline) {
+  ORRERY_RETURN_IF_ERROR(KvClient(client.runtime, *client.rpc, options).Put(key, "value", deadline));
+  TransactionClient transactions(client.runtime, *client.rpc, *client.pd, options);
+  ORRERY_ASSIGN_OR_RETURN(const auto transaction, transactions.Begin({}, deadline));
+  ORRERY_RETURN_IF_ERROR(transaction->Put(key, Bytes(300, 'v'), deadline));
+  return transaction->Commit(deadline).status();
 }
 
 }  // namespace
@@ -181,7 +190,7 @@ Status MetadataWorkload::FillAndDeleteKeyspace(Step& step) {
   const ClientOptions options{.stores = client.kv.router().stores(), .keyspace = {keyspace->id}};
   KvClient kv(client.runtime, *client.rpc, options);
   const Bytes key = std::to_string(step.draw.NextU64());
-  const Status filled = kv.Put(key, "value", step.deadline);
+  const Status filled = FillKeyspace(client, options, key, step.deadline);
   // An interrupted deletion leaves the keyspace closed.
   const auto earlier = deleting_.find(client.index);
   const bool may_be_closed = earlier != deleting_.end() && earlier->second == keyspace->id;
@@ -205,9 +214,13 @@ Status MetadataWorkload::FillAndDeleteKeyspace(Step& step) {
     ORRERY_RETURN_IF_ERROR(value.status());
     return Require(!*value, "a key of the deleted keyspace " + name + " is left");
   }
-  ORRERY_ASSIGN_OR_RETURN(const bool has_rows, HasRawRows(client, options, step.deadline));
+  ORRERY_ASSIGN_OR_RETURN(const bool has_rows, HasRows(client, options, KeyMode::kRaw, step.deadline));
   ORRERY_RETURN_IF_ERROR(Require(!has_rows, "a key of the deleted keyspace " + name + " is left"));
-  return CheckRefusesAll(client, options, key, step.deadline);
+  ORRERY_RETURN_IF_ERROR(CheckRefusesAll(client, options, key, step.deadline));
+  // Below cluster version 5, which draws the numbers, the refused transaction leaves a record of its rollback.
+  if (keyspace->id < kDrawnKeyspaceMin) return Status::Ok();
+  ORRERY_ASSIGN_OR_RETURN(const bool has_versions, HasRows(client, options, KeyMode::kTransactional, step.deadline));
+  return Require(!has_versions, "a version or a lock of the deleted keyspace " + name + " is left");
 }
 
 /// Acts like a command that is killed once the deletion is recorded.

@@ -30,8 +30,8 @@ Result<Tombstone> DecodeTombstone(ByteView bytes);
 
 /// The replicas that a store is about to remove, is removing, or has removed.
 ///
-/// A replica is gone once its tombstone is durable. A helper fiber then deletes its rows. Its range stays claimed until
-/// that has finished, so that no other replica begins there. Only Load suspends.
+/// A replica is gone once its tombstone is durable. A helper fiber then has the engine drop its rows. Its range stays
+/// claimed until that is durable, so that no other replica begins there. Only Load suspends.
 class ReplicaRemovals {
  public:
   /// The referenced objects must outlive it. `wake` wakes the store's event loop.
