@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <cstdio>
 #include <memory>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "faults/capsule/capsule.h"
@@ -78,6 +80,10 @@ ExitCode Replay(const ReplayArguments& arguments) {
   }
   const Result<Capsule> capsule = ReadCapsule(arguments.path);
   if (!capsule.ok()) return Complain(capsule.status(), ExitCode::kUsage);
+  std::set<std::string> workloads;
+  for (const CapsuleWorkload& workload : capsule->workloads) workloads.insert(workload.name);
+  if (const Status stops = CheckStopAt(arguments.outputs, workloads); !stops.ok())
+    return Complain(stops, ExitCode::kUsage);
   SimulationOptions options;
   Result<sim::ChoiceOptions> choices = ChoicesOf(*capsule, arguments);
   if (!choices.ok()) return Complain(choices.status(), ExitCode::kUsage);

@@ -6,12 +6,15 @@
 #include <cstdio>
 #include <memory>
 #include <optional>
+#include <set>
+#include <string>
 
 #include "faults/capsule/capsule.h"
 #include "faults/commands/run_frame.h"
 #include "faults/inject/procedure_watch.h"
 #include "faults/run/recording.h"
 #include "faults/run/simulation.h"
+#include "faults/scenario/run_plan.h"
 #include "faults/scenario/scenario.h"
 #include "runtime/base/quote.h"
 
@@ -45,6 +48,24 @@ ExitCode Tell(const RunArguments& arguments, const Recording& recording, const S
   return written.ok() ? report.exit_code : Complain(written, ExitCode::kHarness);
 }
 
+/// Release 0.4.0 accepted such faults, so they are no error.
+void WarnOfLateFaults(const Scenario& scenario) {
+  for (const FaultPlan& fault : scenario.faults) {
+    if (fault.start == Duration(0) || fault.start < scenario.safety) continue;
+    fmt::print(stderr,
+               "warning: the fault \"{}\" never begins, because its start_seconds is not below safety_seconds\n",
+               FaultName(fault.kind));
+  }
+}
+
+/// A seed may draw only some of a scenario's workloads.
+Status CheckStopAt(const RunOutputs& outputs, const Scenario& scenario, const sim::ChoiceOptions& choices) {
+  if (outputs.stop_at.empty()) return Status::Ok();
+  std::set<std::string> names;
+  for (const WorkloadPlan& workload : DrawPlan(scenario, choices).workloads) names.insert(workload.name);
+  return faults::CheckStopAt(outputs, names);
+}
+
 ExitCode Run(const RunArguments& arguments) {
   const Result<Scenario> scenario = LoadScenario(arguments.scenario, arguments.folder);
   if (!scenario.ok()) return Complain(scenario.status(), ExitCode::kUsage);
@@ -56,6 +77,9 @@ ExitCode Run(const RunArguments& arguments) {
   const Result<CrashStep> step = arguments.crash_at ? ParseCrashStep(*arguments.crash_at) : CrashStep();
   if (!step.ok()) return Complain(step.status().Wrap("--crash-at"), ExitCode::kUsage);
   if (arguments.crash_at) PinCrashStep(*step, options.choices);
+  const Status stops = CheckStopAt(arguments.outputs, *scenario, options.choices);
+  if (!stops.ok()) return Complain(stops, ExitCode::kUsage);
+  WarnOfLateFaults(*scenario);
   options.repro =
       ReproOf(fmt::format("run --scenario {} --seed {}{}{}", QuoteForShell(arguments.scenario), arguments.seed,
                           arguments.crash_at ? " --crash-at " + *arguments.crash_at : "", arguments.folder_option));

@@ -1,5 +1,7 @@
 #include "faults/commands/run_frame.h"
 
+#include <fmt/format.h>
+
 #include <CLI/CLI.hpp>
 #include <filesystem>
 
@@ -49,7 +51,10 @@ void AddOutputs(CLI::App& command, RunOutputs& outputs) {
   command
       .add_option("--stop-at", outputs.stop_at, "End the run after the first operation that violates this invariant")
       ->type_name("WORKLOAD:INVARIANT")
-      ->check([](const std::string& text) { return text.find(':') == std::string::npos ? "has no colon" : ""; });
+      ->check([](const std::string& text) {
+        if (text.find(':') == std::string::npos) return "has no colon";
+        return text.ends_with(':') ? "names no invariant" : "";
+      });
 }
 
 Status CheckInputIsKept(const std::string& input, const RunOutputs& outputs, const std::string& other_output) {
@@ -60,6 +65,14 @@ Status CheckInputIsKept(const std::string& input, const RunOutputs& outputs, con
     }
   }
   return Status::Ok();
+}
+
+Status CheckStopAt(const RunOutputs& outputs, const std::set<std::string>& workloads) {
+  const std::string wanted = outputs.stop_at.substr(0, outputs.stop_at.find(':'));
+  if (outputs.stop_at.empty() || workloads.contains(wanted)) return Status::Ok();
+  return {StatusCode::kInvalidArgument,
+          fmt::format("--stop-at: the run has no workload \"{}\"; it has {}", wanted,
+                      workloads.empty() ? "none" : fmt::to_string(fmt::join(workloads, ", ")))};
 }
 
 RunFrame::RunFrame() = default;

@@ -3,6 +3,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "faults/run/simulation.h"
@@ -39,6 +40,9 @@ void AddOutputs(CLI::App& command, RunOutputs& outputs);
 
 /// kInvalidArgument if one of `outputs`, or `other_output`, is the file `input` under any name.
 Status CheckInputIsKept(const std::string& input, const RunOutputs& outputs, const std::string& other_output);
+
+/// kInvalidArgument if --stop-at names none of `workloads`, which are those of the run.
+Status CheckStopAt(const RunOutputs& outputs, const std::set<std::string>& workloads);
 
 /// What surrounds a run in a process of its own: its files, the proof that nothing reaches the operating system behind
 /// the simulator's back, and the report of a crash. For main(); one per process.

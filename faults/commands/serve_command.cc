@@ -101,6 +101,7 @@ ExitCode FinishServing(const ServeArguments& arguments, const SimulationReport& 
 }
 
 ExitCode Serve(const ServeArguments& arguments) {
+  if (const Status stops = CheckStopAt(arguments.outputs, {}); !stops.ok()) return ServeError(stops, ExitCode::kUsage);
   Result<ServeSetup> setup = SetupOf(arguments);
   if (!setup.ok()) return ServeError(setup.status(), ExitCode::kUsage);
   const std::string scenario_path = ScenarioPath(arguments.scenario, arguments.folder);
@@ -192,6 +193,7 @@ void AddServe(CLI::App& app, const std::string& scenario_folder, std::function<E
 }
 
 ExitCode ReplayServeRecording(const std::string& path, const RunOutputs& outputs) {
+  if (const Status stops = CheckStopAt(outputs, {}); !stops.ok()) return ServeError(stops, ExitCode::kUsage);
   const Result<ServeRecording> recording = ReadOwnRecording(path);
   if (!recording.ok()) return ServeError(recording.status(), ExitCode::kUsage);
   const ServeSetup& setup = recording->setup;

@@ -98,6 +98,21 @@ class Failing(Case):
             stops.update(re.findall(r"Stopped at event 1000: .*", done.stderr))
         self.assertEqual(len(stops), 1, stops)
 
+    def test_stop_at_needs_a_workload_of_the_run(self):
+        (self.lab / "bank.toml").write_text(SCENARIO)
+        for source in (("run", "--scenario", self.lab / "bank.toml"), ("replay", self.capsule)):
+            for name, complaint in (("bnak:wrong-total", 'no workload "bnak"; it has '), ("bank:", "names no invariant")):
+                done = call(*source, "--stop-at", name)
+                self.assertEqual((done.returncode, done.stdout), (1, ""))
+                self.assertIn(complaint, done.stderr)
+
+    def test_a_fault_that_never_begins_gets_a_warning(self):
+        for start, warnings in ((0.1, 0), (0.2, 1)):
+            (self.lab / "late.toml").write_text(
+                f'title = "Late"\n[run]\nsafety_seconds = 0.2\n[[fault]]\nkind = "kill"\nstart_seconds = {start}\n')
+            done = call("run", "--scenario", self.lab / "late.toml")
+            self.assertEqual((done.returncode, done.stderr.count('the fault "kill" never begins')), (0, warnings), done.stderr)
+
     def test_bad_input_is_named(self):
         cut = self.lab / "cut.toml"
         cut.write_bytes(self.capsule.read_bytes()[:-200])
