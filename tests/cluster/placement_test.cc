@@ -9,6 +9,8 @@
 #include "faults/inject/message_filters.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "server/store/known_cluster.h"
+#include "sim/disk/sim_disk.h"
 #include "tests/cluster/cluster_fixture.h"
 
 // Stories about the placement driver: nobody tells regions where to live.
@@ -203,6 +205,41 @@ TEST_CASE("Placement: a replica whose fellow members have all left while its sto
   cluster.world().RunFor(seconds(30));
   CHECK(cluster.Checksum(away, before.id).code() == StatusCode::kNotMember);
   CHECK(cluster.Get("key3") == "value3");
+}
+
+TEST_CASE("Placement: a store registers although it kept a learner that an operator has added and removed") {
+  constexpr StoreId kSpare(4);
+  const NodeId node = NodeIdOf(kSpare);
+  Cluster cluster(
+      {.stores = 4, .placement = true, .configure = [](StoreConfig& config) { config.placement.plans = false; }});
+  sim::World& world = cluster.world();
+  const auto unheard = world.Filter({node}, {}, faults::DropMethod(RpcMethod(ClusterMethod::kRegisterStore).number()));
+  REQUIRE(cluster.Initialise().ok());
+  REQUIRE(cluster.Put("a", "1").ok());
+  cluster.Begin({[&](KvClient&, AdminClient& admin) {
+    admin.ChangeMembers({cluster.AsMember(kSpare)}, {}, Deadline::After(cluster.Now(), seconds(5))).IgnoreError();
+  }});
+  // The learner gets its snapshot, and hears neither of a promotion nor of its removal.
+  world.RunUntil([&] { return cluster.watch().snapshots() > 0; }, seconds(5));
+  world.Filter({node}, {}, faults::DropRegion(kFirstRegion));
+  world.RunFor(seconds(10));
+  REQUIRE(cluster.Checksum(kSpare).ok());
+  cluster.Crash(kSpare, sim::CrashKind::kProcessKill);
+  cluster.Change({}, {kSpare}).IgnoreError();  // The leader may have given it up already.
+  REQUIRE(Await(cluster, [](const PdOverview& overview) { return AllHave(overview, 3); }));
+  REQUIRE(cluster.Overview().stores.size() == 3);
+
+  SUBCASE("It is listed in the cluster file") {}
+  SUBCASE("It has joined") {
+    world.DiskOf(node).Boot();
+    const KnownCluster joined{.drivers = {StoreId(1), StoreId(2), StoreId(3)},
+                              .stores = {{.store = kSpare, .address = ""}}};
+    REQUIRE(WriteKnownCluster(world.DiskOf(node), joined).ok());
+  }
+  world.Heal(unheard);
+  cluster.Boot(kSpare);
+  CHECK(Await(
+      cluster, [](const PdOverview& overview) { return overview.stores.size() == 4; }, seconds(20)));
 }
 
 TEST_CASE("Placement: a region that grows is split, again and again, and nothing is lost") {
