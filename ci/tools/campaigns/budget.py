@@ -42,6 +42,7 @@ JOBS = (
     Job("analyzer", "analyzer", 325),
     Job("sanitizers", "sanitizers", 180),
     Job("mutants", "regressions,mutants,shrinking", 180),
+    Job("size", "size", 100),
     Job("kubernetes", "kubernetes", 70),
     Job("searches", "models,checkers,explorer,decisions", 85),
     Job("benchmarks", "benchmarks", 85),

@@ -236,12 +236,12 @@ class ProjectStages(Nights):
         passed = set()
         for _ in range(60):
             passed |= {name for name, status in self.statuses(10, chosen).items() if status == PASSED}
-        self.assertEqual({stage.name for stage in chosen} - passed, {"tests", "clients", "kubernetes"})
+        self.assertEqual({stage.name for stage in chosen} - passed, {"tests", "clients", "kubernetes", "size"})
         self.assertFalse(any(self.to_build.values()))
 
     def test_the_default_night_runs_every_stage_and_uses_its_time(self):
         night = self.night(360, self.project(builds=900))
-        self.assertEqual(night.last_line(), "20 passed, 0 failed")
+        self.assertEqual(night.last_line(), "21 passed, 0 failed")
         self.assertGreater(night.spent(), 0.95 * night.budget)
 
     def test_the_workflow_s_jobs_run_every_stage_once_and_in_its_full_form(self):

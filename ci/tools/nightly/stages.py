@@ -305,6 +305,7 @@ def stages(commit: str, day: int, seed: int, seeds: int) -> list[Stage]:
         Stage("kubernetes", 600, 0, lambda _: run_logged(["./ci/kubernetes"], "kubernetes.log")),
         Stage("benchmarks", 60, 10, lambda turn: benchmarks(turn.seconds, day), build_benchmarks),
         Stage("scale", 300, 0, lambda _: scale(seed), lambda _: build("release", "orrery_large_cluster")),
+        Stage("size", 3000, 0, lambda _: run_logged(["./ci/size", "--seed", seed], "size.log")),
         Stage("fuzzing", 50, 10, lambda turn: fuzzing(turn.seconds), lambda _: fuzz.build_targets("")),
         Stage("sanitizers", 90, 15, lambda turn: sanitizers(turn, day, seed), build_sanitizers),
         Stage("coverage", 300, 5, lambda turn: coverage(turn.seconds, seed), lambda _: build("coverage", "orrery-sim")),

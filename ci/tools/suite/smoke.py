@@ -43,6 +43,7 @@ RUNS = [
     Run(RELEASE, "bench backup --megabytes 2 --seconds 1", "written: build/results/backup/"),
     Run(RELEASE, "upgrade --old build/release/orrery --seconds 0.5", "upgraded, rolled back and finalized: "),
     Run(RELEASE, "soak --minutes 0.1", "soak passed: 13 faults"),
+    Run(RELEASE, "size --gigabytes 0.01 --once --outage-seconds 1 --feed-seconds 1", "size passed: 0.01 GB"),
     Run(STAND_IN, "nightly 1000 --only regressions,mutants,shrinking,coverage",
         r"1 regressions, 0 complaints\n(?s:.*)1 caught(?s:.*)2 of 2 reproduce(?s:.*)raft/kv 100.0.*"
         r"branches: 66.7 % of 6\n(?s:.*)\n4 passed, 0 failed\n",
