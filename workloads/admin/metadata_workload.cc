@@ -261,7 +261,7 @@ Status MetadataWorkload::CheckFinalState(Step& step) {
   deleted_.insert(abandoned_.begin(), abandoned_.end());
   for (const uint32_t id : std::set(abandoned_)) {
     const ClientOptions options{.stores = step.client.kv.router().stores(), .keyspace = {id}};
-    ORRERY_ASSIGN_OR_RETURN(const bool has_rows, HasRawRows(step.client, options, step.deadline));
+    ORRERY_ASSIGN_OR_RETURN(const bool has_rows, HasRows(step.client, options, KeyMode::kRaw, step.deadline));
     ORRERY_RETURN_IF_ERROR(
         Require(!has_rows, fmt::format("the cluster has left a key of the deleted keyspace {}", id)));
   }
