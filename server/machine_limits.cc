@@ -18,9 +18,14 @@ constexpr Derivation kDerivations[] = {
     {"storage.write_buffer_bytes", 64, 128}, {"storage.wal_bytes_max", 8, 32},   {"storage.file_bytes", 0, 256},
     {"storage.level_base_bytes", 0, 64},     {"storage.import_table_bytes", 32}, {"storage.log_cache_bytes_max", 32},
     {"storage.queue_bytes_max", 64},         {"raft.cache_bytes_max", 32},       {"raft.inbox_bytes_max", 64},
-    {"raft.send_queue_bytes_max", 64},       {"raft.log_bytes_max", 0, 32},      {"limits.pending_bytes_max", 64},
-    {"limits.write_bytes_max", 128, 256},    {"limits.reply_bytes_max", 16},     {"limits.buffer_bytes_max", 8},
+    {"raft.send_queue_bytes_max", 64},       {"limits.pending_bytes_max", 64},   {"limits.write_bytes_max", 128, 256},
+    {"limits.reply_bytes_max", 16},          {"limits.buffer_bytes_max", 8},
 };
+
+/// The Raft logs get this part of a store's disk.
+constexpr uint64_t kLogDiskPart = 16;
+/// The scrub is fast enough to read a full disk in a day.
+constexpr uint64_t kScrubPassSeconds = 86'400;
 
 uint64_t DefaultMemoryLimit(const Machine& machine) {
   const uint64_t of_machine = machine.memory == 0 ? UINT64_MAX : machine.memory / 4;
@@ -48,6 +53,10 @@ void FitToMachine(const Machine& machine, const std::set<std::string, std::less<
   if (machine.memory != 0) derive("limits.memory_bytes", DefaultMemoryLimit(machine));
   derive("storage.reserve_bytes", DefaultReserve(machine));
   if (options.memory_bytes != 0) derive("storage.block_cache_bytes", options.memory_bytes / 4);
+  if (const uint64_t disk = machine.disk / machine.stores; disk != 0) {
+    derive("raft.log_bytes_max", disk / kLogDiskPart);
+    derive("storage.scrub_bytes_per_second", std::max(options.scrub_bytes_per_second, disk / kScrubPassSeconds));
+  }
   for (const Derivation& each : kDerivations) {
     uint64_t value = knob_of(each.key).target.Get();
     if (each.memory_part != 0 && options.memory_bytes != 0)

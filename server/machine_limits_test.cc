@@ -25,6 +25,15 @@ TEST_CASE("machine limits: the memory limit follows the machine, its control gro
   CHECK(Fitted({}).memory_bytes == 0);
 }
 
+TEST_CASE("machine limits: the logs and the scrub follow the disk, unless they are stated") {
+  const Machine large{.memory = 4 * kGibibyte, .disk = 4096 * kGibibyte, .stores = 2};
+  CHECK(Fitted(large).region.log_bytes_max == 128 * kGibibyte);
+  CHECK(Fitted(large).scrub_bytes_per_second == 2048 * kGibibyte / 86'400);
+  CHECK(Fitted({.disk = kGibibyte}).scrub_bytes_per_second == 8 << 20);
+  CHECK(Fitted(large, "[raft]\nlog_bytes_max = 4096\n").region.log_bytes_max == 4096);
+  CHECK(Fitted(large, "[storage]\nscrub_bytes_per_second = 100000\n").scrub_bytes_per_second == 100'000);
+}
+
 TEST_CASE("machine limits: stated keys win, and the result is valid on any disk") {
   const StoreOptions options =
       Fitted({.memory = 64 * kGibibyte, .disk = kGibibyte},

@@ -17,13 +17,14 @@ orrery_library(orrery_region
     state_hash.cc snapshot/snapshot_message.cc snapshot/snapshot_sender.cc snapshot/snapshot_receiver.cc
     store/store.cc store/store_messages.cc store/store_snapshots.cc store/store_destroy.cc store/store_sleep.cc change_members.cc
     merge_region.cc store/store_merge.cc store/snapshot_queues.cc store/replica_removals.cc store/pending_replicas.cc
+    store/log_room.cc
   LIBRARIES orrery_region_values orrery_storage orrery_fiber orrery_runtime)
 
 orrery_library(orrery_error_reply SOURCES error_reply.cc LIBRARIES orrery_region orrery_kv_api orrery_rpc)
 
 orrery_test(orrery_region_test
   SOURCES store/inbox_test.cc store/helper_queue_test.cc log/log_claims_test.cc log/old_entries_test.cc
-    snapshot/snapshot_stream_test.cc
+    snapshot/snapshot_stream_test.cc store/log_room_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_region orrery_storage_testing orrery_sim)
 
 foreach(name IN ITEMS entry envelope snapshot_message records)

@@ -30,12 +30,6 @@ class BudgetShare {
   uint64_t used() const { return used_; }
   /// What all regions use.
   uint64_t total() const { return budget_.used_; }
-  /// How much this region may use: if all together are above `limit`, each gives up the same part.
-  uint64_t Fair(uint64_t limit) const {
-    if (total() <= limit) return limit;
-    constexpr int kBits = 20;  // Of the fraction. With bytes up to a TiB nothing overflows.
-    return (limit * ((used_ << kBits) / total())) >> kBits;
-  }
 
  private:
   Budget& budget_;

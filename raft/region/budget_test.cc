@@ -18,15 +18,3 @@ TEST_CASE("Budget: shares add up, and what one used ends with it") {
   two.reset();
   CHECK(budget.used() == 30);
 }
-
-TEST_CASE("Budget: above the limit each gives up the same part") {
-  Budget budget;
-  BudgetShare large(budget);
-  BudgetShare small(budget);
-  large.Set(300);
-  CHECK(large.Fair(300) == 300);
-  small.Set(100);
-  CHECK(large.Fair(400) == 400);  // There is room for more.
-  CHECK(large.Fair(200) == 150);
-  CHECK(small.Fair(200) == 50);
-}

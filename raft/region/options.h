@@ -47,8 +47,8 @@ struct RegionOptions {
 
   /// Log entries kept behind the applied index for slow followers, at most. Range [1, 1e12]. Default 1,000,000.
   uint64_t log_entries_max = 1'000'000;
-  /// Bytes of the same over all regions, which also bounds what dead stores may cost: above it, each gives up the same
-  /// part. Range [1, 1 TiB]. Default 256 MiB.
+  /// Bytes of the same over all regions, which also bounds what dead stores may cost: above it, whole logs are given up
+  /// (LogRoom). Range [1, 1 TiB]. Default 256 MiB, unless the store derives it from its disk.
   uint64_t log_bytes_max = uint64_t{256} << 20;
   /// Entries kept although everybody has them, for followers that restart, until they age in the journal.
   /// Range [0, 1e12]. Default 1024.

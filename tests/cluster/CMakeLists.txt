@@ -24,8 +24,8 @@ orrery_test(orrery_tikv_test
     tikv/call_forwarding_test.cc tikv/large_answers_test.cc tikv/timestamp_forwarding_test.cc
   LIBRARIES ${libraries})
 orrery_test(orrery_redis_leader_test SOURCES redis_executor_test.cc redis_leader_test.cc LIBRARIES ${libraries})
-foreach(name IN ITEMS access audit cleanup cluster_page damage half_broken leader_address operations pd_leader
-    redis_storage revocation space stall time)
+foreach(name IN ITEMS access audit cleanup cluster_page damage half_broken leader_address log_room operations
+    pd_leader redis_storage revocation space stall time)
   orrery_test(orrery_${name}_test SOURCES ${name}_test.cc LIBRARIES ${libraries})
 endforeach()
 orrery_test(orrery_cluster_feed_test SOURCES change_log_test.cc feed_cost_test.cc feed_test.cc LIBRARIES ${libraries})

@@ -10,7 +10,30 @@ constexpr uint64_t kFollowingFactor = 4;
 
 }  // namespace
 
+void LogClaims::Begin(PeerId peer, LogIndex index) {
+  claims_[peer] = Claim{.from = index};
+  lacked_.erase(peer);
+}
+
+void LogClaims::End(PeerId peer) {
+  if (const auto claim = claims_.extract(peer)) lacked_[peer] = claim.mapped().from;
+}
+
+void LogClaims::NoteCut(const std::vector<raft::Progress>& progress, LogIndex index) {
+  for (const raft::Progress& each : progress) {
+    if (each.match < index && !claims_.contains(each.peer)) lacked_[each.peer] = index;
+  }
+}
+
+bool LogClaims::IsLeftBehind(const raft::Progress& follower) const {
+  const auto lacked = lacked_.find(follower.peer);
+  return lacked != lacked_.end() && follower.match < lacked->second;
+}
+
 void LogClaims::Look(const std::vector<raft::Progress>& progress, LogIndex applied) {
+  std::erase_if(lacked_, [&](const auto& each) {
+    return std::ranges::find(progress, each.first, &raft::Progress::peer) == progress.end();
+  });
   for (auto at = claims_.begin(); at != claims_.end();) {
     const auto of_peer = [&](const raft::Progress& each) { return each.peer == at->first; };
     const auto found = std::find_if(progress.begin(), progress.end(), of_peer);

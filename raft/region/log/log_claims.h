@@ -18,9 +18,13 @@ namespace orrery {
 class LogClaims {
  public:
   /// `peer` is sent a snapshot as of `index`.
-  void Begin(PeerId peer, LogIndex index) { claims_[peer] = Claim{.from = index}; }
+  void Begin(PeerId peer, LogIndex index);
   /// The snapshot did not arrive.
-  void End(PeerId peer) { claims_.erase(peer); }
+  void End(PeerId peer);
+  /// Records that the log is truncated up to `index`, which leaves the followers without a claim behind it.
+  void NoteCut(const std::vector<raft::Progress>& progress, LogIndex index);
+  /// Whether the follower needs a snapshot that has not begun, so that no entry is of use to it.
+  bool IsLeftBehind(const raft::Progress& follower) const;
   void Clear() { *this = LogClaims(); }
 
   /// One look of log GC; `applied` is how far the leader is.
@@ -39,6 +43,9 @@ class LogClaims {
   static bool Stands(Claim& claim, const raft::Progress& progress, LogIndex applied);
 
   std::map<PeerId, Claim> claims_;
+  /// The index that each follower lacked when it was left behind. A new leader knows no position of an absent follower,
+  /// so the log's first index cannot tell this.
+  std::map<PeerId, LogIndex> lacked_;
   LogIndex looked_at_;                                       ///< How far the leader was at the last look.
   LogIndex followed_{std::numeric_limits<uint64_t>::max()};  ///< All that keep up have everything up to here.
 };

@@ -18,7 +18,8 @@ class Probes;
 /// Tracks the size of one replica's Raft log, and decides how far it may be truncated. The leader keeps what the
 /// slowest follower lacks, within limits, so that a follower that is down for long needs a snapshot instead of filling
 /// the leader's disk. The limits do not apply to entries that a follower needs after a snapshot in transit (LogClaims).
-/// Owned by the peer; the referenced objects must outlive it. Never suspends.
+/// The store limits the bytes of all logs together, through GiveUp. Owned by the peer; the referenced objects must
+/// outlive it. Never suspends.
 class LogRetention {
  public:
   /// `budget` is shared by the logs of all replicas on the store, and counts bytes.
@@ -27,13 +28,25 @@ class LogRetention {
 
   /// Restarts the accounting for a log whose entries follow `base`, end at `last`, and total about `bytes`.
   void Reset(LogIndex base, LogIndex last, uint64_t bytes);
+  /// Restarts the accounting after a snapshot as of `base` was installed.
+  void OnInstalled(LogIndex base, LogIndex last);
   void OnAppended(LogIndex first, LogIndex last, uint64_t bytes);
   void OnCompacted(LogIndex index);
   uint64_t bytes() const { return share_.used(); }
 
   /// Records an applied command that lets every replica truncate its log up to `index`. Requires: `index` is applied.
   void AllowCut(LogIndex index) { allowed_cut_ = std::max(allowed_cut_, index); }
-  LogIndex allowed_cut() const { return allowed_cut_; }
+  /// The index up to which this replica may truncate its log, by a command or by GiveUp.
+  LogIndex allowed_cut() const { return std::max(allowed_cut_, given_up_); }
+  /// The bytes that remain after that truncation.
+  uint64_t kept_bytes() const { return sizes_.BytesAfter(allowed_cut()); }
+
+  /// Counts one tick of a leader or follower that has applied up to `applied`.
+  void NoteApplied(LogIndex applied);
+  /// Lets this replica truncate its whole log, except for the entries that live followers may still lack. A leader
+  /// proposes the same truncation with a later Tick. `first` is the log's first index. Returns false if there is too
+  /// little to truncate.
+  bool GiveUp(const raft::Raft& raft, LogIndex first, LogIndex applied, bool is_asleep);
 
   // --- Leader only ------------------------------------------------------------------------------------------------
 
@@ -51,6 +64,11 @@ class LogRetention {
   BudgetShare share_;
   LogClaims claims_;
   LogIndex allowed_cut_;
+  LogIndex given_up_;
+  LogIndex installed_;         ///< The index of the last snapshot that was installed since the start; 0 if none was.
+  LogIndex applied_recently_;  ///< The applied index of at most one election timeout ago.
+  LogIndex applied_earlier_;   ///< The applied index of one election timeout before that.
+  uint32_t applied_ticks_ = 0;
   uint32_t ticks_ = 0;
 };
 

@@ -27,6 +27,7 @@ void LogSizes::Append(LogIndex first, LogIndex last, uint64_t bytes) {
   const bool extend = samples_.size() > 1 && total - samples_[samples_.size() - 2].total < kSampleBytes;
   if (extend) samples_.pop_back();
   samples_.push_back(Sample{last, total});
+  if (samples_.size() > kSamplesMax) Thin();
 }
 
 LogIndex LogSizes::CutFor(uint64_t bytes_max) const {
@@ -47,6 +48,22 @@ void LogSizes::CompactTo(LogIndex index) {
   samples_.erase(samples_.begin(), kept - 1);
   if (samples_.size() == 1 || index <= samples_.front().index) return;
   samples_.front() = Between(samples_[0], samples_[1], index);
+}
+
+uint64_t LogSizes::BytesAfter(LogIndex index) const {
+  const auto next = std::ranges::upper_bound(samples_, index, {}, &Sample::index);
+  if (next == samples_.begin()) return bytes();
+  return next == samples_.end() ? 0 : samples_.back().total - Between(*std::prev(next), *next, index).total;
+}
+
+/// Drops the sample whose neighbours are closest to each other. The newest quarter stays, for cuts near the end.
+void LogSizes::Thin() {
+  const auto gap = [this](size_t at) { return samples_[at + 1].total - samples_[at - 1].total; };
+  size_t closest = 1;
+  for (size_t at = 2; at < kSamplesMax / 4 * 3; ++at) {
+    if (gap(at) < gap(closest)) closest = at;
+  }
+  samples_.erase(samples_.begin() + static_cast<ptrdiff_t>(closest));
 }
 
 }  // namespace orrery

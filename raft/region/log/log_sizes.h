@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <vector>
 
@@ -18,11 +19,15 @@ class LogSizes {
   /// The first position such that the entries behind it have at most `bytes_max`.
   LogIndex CutFor(uint64_t bytes_max) const;
   void CompactTo(LogIndex index);
+  /// The bytes of the entries behind `index`.
+  uint64_t BytesAfter(LogIndex index) const;
 
   uint64_t bytes() const { return samples_.empty() ? 0 : samples_.back().total - samples_.front().total; }
 
  private:
   static constexpr uint64_t kSampleBytes = 64 << 10;
+  /// Beyond this many samples the older ones are thinned out, so that memory does not grow with the log.
+  static constexpr size_t kSamplesMax = 128;
   struct Sample {
     LogIndex index;
     uint64_t total;  ///< Bytes of everything up to `index`, from an arbitrary start.
@@ -30,6 +35,7 @@ class LogSizes {
 
   /// The sample at an index from the one to the other, which are not the same.
   static Sample Between(const Sample& low, const Sample& high, LogIndex index);
+  void Thin();
 
   std::vector<Sample> samples_;  ///< The first is the base, the last is the end of the log.
 };

@@ -38,6 +38,14 @@ TEST_CASE("LogSizes: what was cut off no longer counts") {
   CHECK(sizes.CutFor(0) == LogIndex(1101));
 }
 
+TEST_CASE("LogSizes: a log of gigabytes keeps its total, and its sizes near both ends") {
+  constexpr uint64_t kEntryBytes = 100'000;
+  const LogSizes sizes = Even(50'000, kEntryBytes);
+  CHECK(sizes.bytes() == 50'000 * kEntryBytes);
+  CHECK(sizes.BytesAfter(LogIndex(7)) == (50'000 - 7) * kEntryBytes);
+  CHECK(sizes.CutFor(10 * kEntryBytes) == LogIndex(50'000 - 10));
+}
+
 TEST_CASE("LogSizes: entries that replace others") {
   LogSizes sizes = Even(10, 100);
   sizes.Append(LogIndex(106), LogIndex(107), 20);

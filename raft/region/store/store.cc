@@ -246,6 +246,7 @@ void Store::TickIfDue() {
   // Sleeping regions keep nothing in memory: the others share what there is.
   raft_options_.cache_bytes_max = parts_.options.raft.cache_bytes_max / std::max<size_t>(ticking_.size(), 1);
   sleep_.Tick();
+  log_room_.Tick();
   const std::vector<RegionId> ticking(ticking_.begin(), ticking_.end());
   for (const RegionId region : ticking) {
     Peer* peer = Find(region);
@@ -412,14 +413,14 @@ Status Store::CreateFounder(const Region& region, PeerId self, const raft::ConfS
   return Status::Ok();
 }
 
-bool Store::HandOverLeaderships() {
+bool Store::HandOverLeaderships(std::map<RegionId, Term>& handed_over) {
   bool leads = false;
   for (auto& [region, peer] : peers_) {
     if (!peer->is_leader() || peer->stopped()) continue;
     const PeerId target = peer->BestTransferTarget();
     if (!target.valid()) continue;
     const Term term = peer->raft().term();
-    if (handed_over_.emplace(region, term).first->second != term) {
+    if (handed_over.emplace(region, term).first->second != term) {
       // It came back: the others are stopping, too, and would hand it around for as long as they can.
       ORRERY_PROBE(parts_.runtime.probes, "region.store.leadership_came_back");
       continue;

@@ -13,6 +13,7 @@
 #include "raft/region/store/changed_regions.h"
 #include "raft/region/store/helper_queue.h"
 #include "raft/region/store/inbox.h"
+#include "raft/region/store/log_room.h"
 #include "raft/region/store/pending_replicas.h"
 #include "raft/region/store/range_index.h"
 #include "raft/region/store/replica_removals.h"
@@ -110,14 +111,16 @@ class Store final : private RaftTransport::Listener,
   Result<Checksum> ComputeChecksum(RegionId region);
 
   /// For a store that stops: asks other members to take over what this store leads, but for what they have given back.
-  /// True if there is nothing left to hand over. Does not suspend.
-  bool HandOverLeaderships();
+  /// True if there is nothing left to hand over. `handed_over` starts empty, and carries from call to call the regions
+  /// that the store led, with their terms. Does not suspend.
+  bool HandOverLeaderships(std::map<RegionId, Term>& handed_over);
   /// The replicas that take part in a merge.
   const std::set<RegionId>& merging() const { return merging_; }
   /// Whether a replica here may still absorb that of `source`, which must stay until then.
   bool IsExpected(RegionId source) const;
   /// Turns taken; for Status.
   uint64_t turns() const { return turns_; }
+  LogRoom& log_room() { return log_room_; }
   ChangedRegions& changed_regions() { return changed_regions_; }
   const SyncedRegions& synced_regions() const { return synced_regions_; }
 
@@ -210,8 +213,7 @@ class Store final : private RaftTransport::Listener,
   ChangedRegions changed_regions_;
   StoreContext context_;
   IndexedMap<RegionId, std::unique_ptr<Peer>> peers_;
-  RangeIndex ranges_;                     ///< Of replicas, claimed ones too, and of rows that are being cleared.
-  std::map<RegionId, Term> handed_over_;  ///< Since the store stops: what it led, and in which term.
+  RangeIndex ranges_;  ///< Of replicas, claimed ones too, and of rows that are being cleared.
   PendingReplicas pending_;
 
   // Input, in order of arrival.
@@ -240,6 +242,7 @@ class Store final : private RaftTransport::Listener,
   HelperQueue fetches_;  ///< Of old entries.
   TaskGroup hashes_;
   size_t checksums_ = 0;  ///< Under way.
+  LogRoom log_room_{*this, budgets_.log_bytes};
   Task loop_;
 };
 
