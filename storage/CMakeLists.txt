@@ -12,6 +12,7 @@ orrery_library(orrery_storage
     rocks/manifest_guard.cc rocks/torn_manifest.cc rocks/write_pacer.cc
     journal/deferred_rows.cc journal/sorted_batch.cc
     dropped_ranges.cc rocks/range_drops.cc rocks/table_purge.cc
+    rocks/table_indexes.cc rocks/table_moves.cc
   LIBRARIES orrery_encryption orrery_runtime orrery_fiber ${ORRERY_ROCKSDB_LIBRARY}
   PACKAGED)
 
@@ -28,7 +29,7 @@ orrery_test(orrery_storage_test
 orrery_test(orrery_storage_sim_test
   SOURCES engine_conformance_test.cc engine_watch_test.cc large_value_test.cc row_observer_test.cc storage_sim_test.cc testing/sim_harness.cc
     import_kill_test.cc rocks/range_drops_test.cc rocks/compaction_guard_test.cc journal/held_rows_test.cc journal/journal_test.cc rocks/manifest_guard_test.cc
-    rocks/point_read_test.cc rocks/write_pacer_test.cc
+    rocks/point_read_test.cc rocks/write_pacer_test.cc rocks/large_store_test.cc
   LIBRARIES orrery_storage_testing orrery_sim_rocks orrery_sim_rocks_hooks)
 
 # The log check against the simulated disk.

@@ -25,14 +25,14 @@ struct EngineOptions {
   int write_buffers_max = 4;
   /// Log size that forces the oldest buffer out. [write_buffer_bytes, 64 GiB].
   uint64_t wal_bytes_max = uint64_t{512} << 20;
-  /// Cache of uncompressed blocks. [0, 1 TiB]. Zero caches nothing.
+  /// Cache of uncompressed blocks, indexes and filters. [0, 1 TiB]. Zero caches nothing.
   uint64_t block_cache_bytes = uint64_t{512} << 20;
   uint64_t block_bytes = uint64_t{16} << 10;  ///< [512, 1 MiB].
   uint64_t file_bytes = uint64_t{64} << 20;   ///< Size of a sorted file. [16 KiB, 4 GiB].
   /// Size at which a table of a range import is closed, unless file_bytes is less. [1, 64 MiB]: the engine reads such a
   /// table whole before it takes it in.
   uint64_t import_table_bytes = uint64_t{64} << 20;
-  uint64_t level_base_bytes = uint64_t{256} << 20;  ///< Size of the first sorted level. [file_bytes, 1 TiB].
+  uint64_t level_base_bytes = uint64_t{256} << 20;  ///< Largest first sorted level. [file_bytes, 1 TiB].
   /// Values from this size on lie apart from their keys, in files that compactions of the keys leave alone; of which
   /// families says HasLargeValues(). Such a file is as large as a sorted one. [0, 64 MiB]. 0: none do.
   uint64_t large_value_bytes = uint64_t{32} << 10;
@@ -43,7 +43,7 @@ struct EngineOptions {
   /// Files of the first level at which compaction starts / writes are refused with kBusy. [2, 64] / [start + 2, 256].
   int level0_compaction_files = 4;
   int level0_stop_files = 36;
-  /// Whether files are compressed (zstd below the second level).
+  /// Whether files are compressed (zstd below the second level, and in the last).
   bool compress = false;
   /// Rows an iterator may read ahead in one portion. [1, 65536].
   uint32_t iterator_rows_max = 256;

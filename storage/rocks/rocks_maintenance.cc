@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
-#include <map>
+#include <iterator>
 
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_size.h"
@@ -14,6 +14,7 @@
 #include "storage/rocks/blob_files.h"
 #include "storage/rocks/rocks_compat.h"
 #include "storage/rocks/rocks_engine_impl.h"
+#include "storage/rocks/table_moves.h"
 
 namespace orrery {
 namespace {
@@ -25,13 +26,6 @@ constexpr int kMaintenanceRounds = 12;
 /// Deletions that are worth a flush as soon as they stop coming.
 constexpr uint64_t kMassDeletion = 1000;
 constexpr TunableSize kFilesPerCompactionStep("size.storage.compacted_files", 4);
-/// A table moves down a level if so much of it are deletions. Where live rows dilute them, that ends by itself.
-constexpr uint64_t kDeletionPercent = 40;
-/// And if that rewrites only so many tables, or at most so many bytes for each that it can free.
-constexpr uint64_t kCheapCompactionFiles = 2;
-constexpr uint64_t kWrittenPerFreedByteMax = 10;
-/// No deletion frees more.
-constexpr uint64_t kLargestValueBytes = uint64_t{8} << 20;
 /// Smaller caches are left alone.
 constexpr uint64_t kResizedCacheBytesMin = uint64_t{16} << 20;
 
@@ -84,103 +78,99 @@ class DeletionFlusher {
   int rounds_waited_ = 0;
 };
 
-struct TableMove {
-  int from_level = 0;
-  int to_level = 0;
-};
-
-/// Whether the `deletions` of `table` may free enough to pay for merging it with the tables of `below`.
-bool IsWorthCompacting(const rocksdb::SstFileMetaData& table, uint64_t deletions, const rocksdb::LevelMetaData& below,
-                       const rocksdb::TablePropertiesCollection& tables, uint64_t file_bytes) {
-  uint64_t bytes = 0;
-  uint64_t rows = 1;
-  uint64_t blob_bytes = 0;
-  for (const rocksdb::SstFileMetaData& file : below.files) {
-    const auto known = tables.find(file.db_path + file.name);
-    if (known == tables.end() || file.largestkey < table.smallestkey || file.smallestkey > table.largestkey) continue;
-    bytes += file.size;
-    rows += known->second->num_entries;
-    blob_bytes += BlobBytesIn(known->second->user_collected_properties, "", "");
-  }
-  const uint64_t freed = deletions * (bytes / rows + 1) + std::min(blob_bytes, deletions * kLargestValueBytes);
-  return bytes <= std::max(kCheapCompactionFiles * file_bytes, kWrittenPerFreedByteMax * freed);
-}
-
-/// Tables that consist largely of deletions, each with the level to compact it into. Inside RocksDB.
-std::map<std::string, TableMove> TablesOfDeletions(RocksCore& core, ColumnFamily family) {
-  rocksdb::TablePropertiesCollection tables;
-  if (!core.db->GetPropertiesOfAllTables(core.Handle(family), &tables).ok()) return {};
+/// Inside RocksDB.
+FamilyTables ListTables(RocksCore& core, ColumnFamily family) {
   rocksdb::ColumnFamilyMetaData files;
   core.db->GetColumnFamilyMetaData(core.Handle(family), &files);
-  std::map<std::string, TableMove> chosen;
-  int below = 0;  // The next level that holds anything.
-  for (auto level = files.levels.rbegin(); level != files.levels.rend(); ++level) {
-    for (const rocksdb::SstFileMetaData& file : level->files) {
-      const auto table = tables.find(file.db_path + file.name);
-      if (table == tables.end() || file.being_compacted) continue;
-      if (table->second->num_deletions * 100 < table->second->num_entries * kDeletionPercent) continue;
-      const int to_level = std::max({below, level->level, 1});
-      const rocksdb::LevelMetaData& target = files.levels.at(static_cast<size_t>(to_level));
-      if (to_level > level->level &&
-          !IsWorthCompacting(file, table->second->num_deletions, target, tables, core.options.file_bytes)) {
-        continue;
-      }
-      chosen[file.name] = {.from_level = level->level, .to_level = to_level};
+  rocksdb::TablePropertiesCollection properties;
+  core.db->GetPropertiesOfAllTables(core.Handle(family), &properties).PermitUncheckedError();
+  FamilyTables tables{.family = family, .levels = {}};
+  for (const rocksdb::LevelMetaData& level : files.levels) {
+    std::vector<TableFacts>& listed = tables.levels.emplace_back();
+    for (const rocksdb::SstFileMetaData& file : level.files) {
+      TableFacts& table = listed.emplace_back(TableFacts{
+          .name = file.name, .first_key = file.smallestkey, .last_key = file.largestkey, .bytes = file.size});
+      const auto known = properties.find(file.db_path + file.name);
+      table.is_being_compacted = file.being_compacted || known == properties.end();
+      if (known == properties.end()) continue;
+      table.rows = known->second->num_entries;
+      table.deletions = known->second->num_deletions;
+      table.blob_bytes = BlobBytesIn(known->second->user_collected_properties, "", "");
+      table.index_bytes = IndexBytesOf(*known->second);
+      table.is_partitioned = known->second->index_partitions > 0;
+      table.is_ingested = known->second->user_collected_properties.contains("rocksdb.external_sst_file.version");
     }
-    if (!level->files.empty()) below = level->level;
   }
-  return chosen;
+  for (const rocksdb::BlobMetaData& blobs : files.blob_files) {
+    tables.blob_value_bytes =
+        std::max(tables.blob_value_bytes, blobs.total_blob_bytes / std::max<uint64_t>(blobs.total_blob_count, 1));
+  }
+  return tables;
 }
 
 bool EndsTheStore(const RocksCore& core, const rocksdb::Status& status) {
   return (status.IsIOError() || status.IsCorruption()) && !core.compaction_guard->IsStop(status);
 }
 
-/// RocksDB can mark such tables itself, but then picks among them by a memory address. Suspends.
-void CompactDeletions(RocksCore& core) {
+/// Returns false if the move lacked room, another compaction has taken a table, or the store stops. Suspends.
+bool MoveTables(RocksCore& core, const TableMove& move) {
   rocksdb::CompactionOptions options;
-  options.compression = rocksdb::kDisableCompressionOption;  // As configured for the level.
-  options.output_file_size_limit = core.options.file_bytes;
-  for (const ColumnFamily family : AllFamilies()) {
-    std::map<std::string, TableMove> tables;
-    core.InJob(Lane::kCompaction, [&] { tables = TablesOfDeletions(core, family); });
-    for (const auto& table : tables) {
-      rocksdb::Status status;
-      const WritePacer::Hurry hurry(core.pacer);  // The end of the store waits for this job.
-      core.InJob(Lane::kCompaction, [&] {
-        status = core.db->CompactFiles(options, core.Handle(family), {table.first}, table.second.to_level);
-      });
-      if (status.ok()) {
-        ORRERY_PROBE(core.runtime.probes, "storage.reclaim.deletions_compacted");
-        // What stays at the last level is kept by a snapshot, and can wait for the next full round.
-        core.compacts_deletions |= table.second.to_level > table.second.from_level;
-      }
-      // Otherwise it lacked room, or another compaction has taken the table.
-      if (EndsTheStore(core, status)) return core.WriteStatus(FromRocks(status), "compaction").IgnoreError();
-    }
-  }
+  // RocksDB's own choice asserts that the level is in use, which it may have ceased to be.
+  options.compression = core.options.compress && move.to_level > 0 ? rocksdb::kZSTD : rocksdb::kNoCompression;
+  if (move.to_level > 0) options.output_file_size_limit = core.options.file_bytes;
+  rocksdb::Status status;
+  const WritePacer::Hurry hurry(core.pacer);  // The end of the store waits for this job.
+  core.InJob(Lane::kCompaction,
+             [&] { status = core.db->CompactFiles(options, core.Handle(move.family), move.tables, move.to_level); });
+  if (EndsTheStore(core, status)) core.WriteStatus(FromRocks(status), "compaction").IgnoreError();
+  return status.ok();
 }
 
-/// Indexes, filters and the read caches stay in memory beside the cache, which makes room for them down to a quarter of
-/// its size.
-void FitBlockCache(RocksCore& core) {
-  const uint64_t limit = core.options.block_cache_bytes;
-  if (limit < kResizedCacheBytesMin) return;
-  uint64_t pinned = core.caches.bytes();
-  // A job, because it visits every table. RocksDB's own figure depends on the allocator.
-  core.InJob(Lane::kCompaction, [&] {
-    for (const ColumnFamily family : AllFamilies()) {
-      std::map<std::string, std::string> sums;
-      core.db->GetMapProperty(core.Handle(family), RocksProperties::kAggregatedTableProperties, &sums);
-      for (const char* name : {"index_size", "filter_size"}) {
-        const std::string& text = sums[name];
-        uint64_t bytes = 0;
-        std::from_chars(text.data(), text.data() + text.size(), bytes);
-        pinned += bytes;
-      }
+/// The compactions that one round of maintenance has chosen (table_moves.h).
+struct ChosenMoves {
+  std::vector<TableMove> of_deletions;
+  std::vector<TableMove> within_level0;
+  std::vector<TableMove> of_indexes;
+};
+
+/// Also counts the indexes of all tables. Inside RocksDB.
+ChosenMoves ChooseMoves(RocksCore& core, bool with_deletions) {
+  ChosenMoves chosen;
+  std::vector<FamilyTables> families;
+  uint64_t index_bytes = 0;
+  for (const ColumnFamily family : AllFamilies()) {
+    const FamilyTables& tables = families.emplace_back(ListTables(core, family));
+    for (const std::vector<TableFacts>& level : tables.levels) {
+      for (const TableFacts& table : level) index_bytes += table.index_bytes;
     }
-  });
-  core.cache_bytes_max = limit - std::min(pinned, limit / 4 * 3);
+    if (with_deletions)
+      std::ranges::move(MovesOfDeletions(tables, core.options), std::back_inserter(chosen.of_deletions));
+    std::ranges::move(MovesWithinLevel0(tables, core.options), std::back_inserter(chosen.within_level0));
+  }
+  core.indexes->SetTotal(index_bytes);
+  if (core.indexes->Partitions()) chosen.of_indexes = MovesOfWholeIndexes(families, core.options);
+  return chosen;
+}
+
+/// RocksDB can mark tables for compaction itself, but then picks among them by a memory address. Returns true if the
+/// next round should go on. Suspends.
+bool CompactTables(RocksCore& core, bool with_deletions) {
+  ChosenMoves chosen;
+  core.InJob(Lane::kCompaction, [&] { chosen = ChooseMoves(core, with_deletions); });
+  if (core.indexes->Partitions()) ORRERY_PROBE(core.runtime.probes, "storage.index.partitioned");
+  for (const TableMove& move : chosen.of_deletions) {
+    if (!MoveTables(core, move)) continue;
+    ORRERY_PROBE(core.runtime.probes, "storage.reclaim.deletions_compacted");
+    // What stays at the last level is kept by a snapshot, and can wait for the next full round.
+    core.compacts_deletions |= move.to_level > move.from_level;
+  }
+  for (const TableMove& move : chosen.within_level0) {
+    if (MoveTables(core, move)) ORRERY_PROBE(core.runtime.probes, "storage.compaction.within_level0");
+  }
+  bool goes_on = false;
+  for (const TableMove& move : chosen.of_indexes) goes_on |= MoveTables(core, move);
+  if (goes_on) ORRERY_PROBE(core.runtime.probes, "storage.index.table_rewritten");
+  return goes_on;
 }
 
 /// Keys that divide a family into steps of a few files each. Inside RocksDB.
@@ -264,7 +254,8 @@ void RocksCore::YieldCache() {
   constexpr uint64_t kShrinkingBytes = uint64_t{32} << 20;
   constexpr uint64_t kGrowingSteps = 64;
   if (options.block_cache_bytes < kResizedCacheBytesMin) return;
-  const uint64_t wanted = runtime.process.memory().IsTight() ? options.block_cache_bytes / 8 : cache_bytes_max;
+  const uint64_t limit = options.block_cache_bytes;
+  const uint64_t wanted = runtime.process.memory().IsTight() ? limit / 8 : limit - std::min(caches.bytes(), limit / 2);
   Inline([&] {
     const uint64_t bytes = block_cache->GetCapacity();
     if (bytes == wanted) return;
@@ -280,19 +271,24 @@ uint64_t RocksCore::Property(ColumnFamily family, const std::string& name) const
 
 void RocksCore::StartMaintenance() {
   const bool reclaims_space = options.reclaim_after > Duration(0);
-  if (!reclaims_space && options.block_cache_bytes < kResizedCacheBytesMin) return;
   maintenance = runtime.domain.Spawn("engine: maintenance", [this, reclaims_space] {
     const Duration period = reclaims_space ? options.reclaim_after : EngineOptions().reclaim_after;
     DeletionFlusher flusher(*this);
-    Task resizing;
+    bool goes_on = true;
     Task compacting;
     for (int round = 0; !reclaims_space || flusher.Run().ok(); round = (round + 1) % kMaintenanceRounds) {
-      runtime.scheduler.SleepFor(std::max<Duration>(period / kMaintenanceRounds, milliseconds(10)));
-      if (reclaims_space && !compacting.running() && (std::exchange(compacts_deletions, false) || round == 0)) {
-        compacting = runtime.domain.Spawn("engine: deletions", [this] { CompactDeletions(*this); });
+      // Listing the tables holds RocksDB's mutex, so a round does it only for a reason.
+      compacts_deletions |= round == 1;
+      uint64_t level0_tables = 0;
+      Inline([&] { level0_tables = MeasureLoad().backlog.level0_files; });
+      if (!compacting.running() &&
+          (goes_on || compacts_deletions || indexes->WantsTotal() || level0_tables >= CrowdedLevel0Tables(options))) {
+        const bool with_deletions = std::exchange(compacts_deletions, false) && reclaims_space;
+        compacting = runtime.domain.Spawn("engine: compactions", [this, with_deletions, &goes_on] {
+          goes_on = CompactTables(*this, with_deletions);
+        });
       }
-      if (round != 0 || resizing.running()) continue;
-      resizing = runtime.domain.Spawn("engine: cache", [this] { FitBlockCache(*this); });
+      runtime.scheduler.SleepFor(std::max<Duration>(period / kMaintenanceRounds, milliseconds(10)));
     }
   });
 }
@@ -327,12 +323,12 @@ Status RocksEngine::Compact(FunctionRef<bool(uint64_t)> has_room) {
   ORRERY_RETURN_IF_ERROR(Flush());
   for (const ColumnFamily family : AllFamilies()) {
     std::vector<Bytes> borders;
-    core_->Inline([&] { borders = CompactionBorders(*core_, family); });
+    core_->InJob(Lane::kCompaction, [&] { borders = CompactionBorders(*core_, family); });
     for (size_t step = 0; step <= borders.size();) {
       const Bytes* first = step == 0 ? nullptr : &borders[step - 1];
       const Bytes* last = step == borders.size() ? nullptr : &borders[step];
       uint64_t bytes = 0;
-      core_->Inline([&] { bytes = BytesBetween(*core_, family, first, last); });
+      core_->InJob(Lane::kCompaction, [&] { bytes = BytesBetween(*core_, family, first, last); });
       if (!has_room(bytes)) return Status(StatusCode::kCancelled, "the compaction was stopped");
       rocksdb::Status status;
       core_->InJob(Lane::kCompaction, [&] { status = CompactBetween(*core_, family, first, last); });

@@ -145,7 +145,6 @@ rocksdb::DBOptions MakeDbOptions(const EngineOptions& options, rocksdb::Env* env
 }
 
 std::shared_ptr<rocksdb::Cache> MakeBlockCache(const EngineOptions& options) {
-  if (options.block_cache_bytes == 0) return nullptr;
   rocksdb::LRUCacheOptions cache;
   cache.capacity = options.block_cache_bytes;
   // The loop is nearly the only reader. A small cache in shards would hold next to nothing in each.
@@ -160,11 +159,14 @@ std::shared_ptr<rocksdb::Cache> MakeBlockCache(const EngineOptions& options) {
 rocksdb::ColumnFamilyOptions MakeFamilyOptions(const EngineOptions& options, ColumnFamily column_family,
                                                const std::shared_ptr<rocksdb::Cache>& cache) {
   rocksdb::BlockBasedTableOptions table;
-  table.block_cache = cache;
-  table.no_block_cache = cache == nullptr;
+  // Without any cache, RocksDB would not verify the partitions of filters when it opens a table.
+  table.block_cache = cache != nullptr ? cache : MakeBlockCache({.block_cache_bytes = 0});
   table.block_size = BlockBytesOf(options, column_family);
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kBloomBitsPerKey));
-  table.cache_index_and_filter_blocks = false;  // Always in memory, so a miss in a Bloom filter needs no disk.
+  table.cache_index_and_filter_blocks = true;
+  table.metadata_cache_options.top_level_index_pinning = rocksdb::PinningTier::kAll;
+  table.metadata_cache_options.partition_pinning = rocksdb::PinningTier::kNone;
+  table.metadata_cache_options.unpartitioned_pinning = rocksdb::PinningTier::kAll;
   PinTableFormat(table);
 
   rocksdb::ColumnFamilyOptions family;
@@ -174,8 +176,8 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const EngineOptions& options, Col
   family.max_write_buffer_number = options.write_buffers_max;
   family.target_file_size_base = options.file_bytes;
   family.max_bytes_for_level_base = options.level_base_bytes;
-  // compression_per_level and TablesOfDeletions expect levels to fill from the top.
-  family.level_compaction_dynamic_level_bytes = false;
+  family.level_compaction_dynamic_level_bytes = true;
+  family.ttl = 0;  // Otherwise a month-old table of two rows would be merged with everything between them.
   family.level0_file_num_compaction_trigger = options.level0_compaction_files;
   family.level0_slowdown_writes_trigger = options.level0_stop_files - 1;
   family.level0_stop_writes_trigger = options.level0_stop_files;
@@ -184,6 +186,8 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const EngineOptions& options, Col
     const rocksdb::CompressionType kZstd = rocksdb::kZSTD;
     family.compression_per_level = {
         rocksdb::kNoCompression, rocksdb::kNoCompression, kZstd, kZstd, kZstd, kZstd, kZstd};
+    // That list counts from the first sorted level, which in a small store is also the last.
+    family.bottommost_compression = kZstd;
     family.blob_compression_type = kZstd;
   }
   if (column_family == ColumnFamily::kWrite) family.prefix_extractor = std::make_shared<KeyWithoutVersion>();

@@ -11,6 +11,7 @@ namespace orrery {
 /// beside each in the source.
 rocksdb::DBOptions MakeDbOptions(const EngineOptions& options, rocksdb::Env* env,
                                  std::shared_ptr<rocksdb::Logger> logger);
+/// Its tables have whole, pinned indexes and filters, unless TableIndexes wraps their factory. `cache` may be null.
 rocksdb::ColumnFamilyOptions MakeFamilyOptions(const EngineOptions& options, ColumnFamily family,
                                                const std::shared_ptr<rocksdb::Cache>& cache);
 /// Whether values of this family may lie apart from their keys: EngineOptions::large_value_bytes.
