@@ -4,9 +4,9 @@
 #include <rocksdb/sst_file_reader.h>
 
 #include <algorithm>
+#include <functional>
 
 #include "runtime/base/probe.h"
-#include "runtime/base/random.h"
 #include "runtime/disk.h"
 #include "runtime/log.h"
 #include "storage/rocks/blob_check.h"
@@ -26,23 +26,26 @@ constexpr Duration kManifestPause = seconds(1);
 
 struct ScrubbedFile {
   std::string name;
+  uint64_t number = 0;
   uint64_t bytes = 0;
 };
 
-/// Does not suspend.
+/// Suspends.
 std::vector<ScrubbedFile> LiveFiles(RocksCore& core) {
   std::vector<ScrubbedFile> files;
-  const auto add = [&files](const std::string& path, uint64_t bytes) {
-    files.push_back({path.substr(path.rfind('/') + 1), bytes});
+  const auto add = [&files](const std::string& path, uint64_t number, uint64_t bytes) {
+    files.push_back({path.substr(path.rfind('/') + 1), number, bytes});
   };
-  core.Inline([&] {
+  core.InJob(Lane::kCompaction, [&] {
     for (rocksdb::ColumnFamilyHandle* const family : core.handles) {
       rocksdb::ColumnFamilyMetaData known;
       core.db->GetColumnFamilyMetaData(family, &known);
       for (const rocksdb::LevelMetaData& level : known.levels) {
-        for (const rocksdb::SstFileMetaData& table : level.files) add(table.name, table.size);
+        for (const rocksdb::SstFileMetaData& table : level.files) add(table.name, table.file_number, table.size);
       }
-      for (const rocksdb::BlobMetaData& blobs : known.blob_files) add(blobs.blob_file_name, blobs.blob_file_size);
+      for (const rocksdb::BlobMetaData& blobs : known.blob_files) {
+        add(blobs.blob_file_name, blobs.blob_file_number, blobs.blob_file_size);
+      }
     }
   });
   return files;
@@ -105,18 +108,18 @@ Status ScrubManifest(RocksCore& core) {
 
 }  // namespace
 
-Status RocksEngine::Scrub(FunctionRef<void(uint64_t)> after_file) {
+Status RocksEngine::Scrub(uint64_t below, FunctionRef<void(uint64_t, uint64_t)> after_file) {
   // What the write-ahead logs hold is then in tables, and they are no longer needed.
   ORRERY_RETURN_IF_ERROR(Flush());
   ORRERY_RETURN_IF_ERROR(core_->NoteIfDamaged(ScrubManifest(*core_)));
   std::vector<ScrubbedFile> files = LiveFiles(*core_);
-  // A store that is restarted before the end of each pass still gets to all of them.
-  std::ranges::sort(files, {},
-                    [this](const ScrubbedFile& file) { return HashCombine(core_->boot, Hash64(file.name)); });
+  // New files get higher numbers, so a pass that is resumed ends however much is written meanwhile.
+  std::erase_if(files, [below](const ScrubbedFile& file) { return file.number >= below; });
+  std::ranges::sort(files, std::greater(), &ScrubbedFile::number);
   for (const ScrubbedFile& file : files) {
     ORRERY_RETURN_IF_ERROR(core_->NoteIfDamaged(ScrubFile(*core_, file)));
     ORRERY_PROBE(core_->runtime.probes, "storage.scrub.file_read");
-    after_file(file.bytes);
+    after_file(file.number, file.bytes);
   }
   return Status::Ok();
 }

@@ -340,6 +340,26 @@ TEST_CASE("Damage: the scrub writes a damaged identity file anew, and keeps to i
   CHECK(test.Problems().empty());
 }
 
+TEST_CASE("Damage: a store that never runs for a whole pass of the scrub still finishes both kinds, and reports them") {
+  RottingCluster test(
+      {.status_pages = true, .tune = [](StoreOptions& options) { options.scrub_bytes_per_second = 64 << 10; }});
+  const auto pass_seconds = [&test](uint64_t store, const std::string& kind) {
+    const std::string name = "\norrery_scrub_pass_seconds{kind=\"" + kind + "\"} ";
+    const std::string page = test.cluster.Page(StoreId(store), "/metrics");
+    REQUIRE(page.find(name) != std::string::npos);
+    return std::stod(page.substr(page.find(name) + name.size()));
+  };
+  // Each file or region takes 4 s, and a pass begins 5 s after a start. So one run has time for one step.
+  const uint64_t resumed = test.cluster.ProbeCount("server.scrub.resumed");
+  for (int run = 0; run < 16; ++run) {
+    for (const StoreId store : test.cluster.simulated().stores()) test.cluster.Crash(store);
+    test.Supervise(seconds(12));
+  }
+  CHECK(test.cluster.ProbeCount("server.scrub.resumed") > resumed + 16);
+  CHECK(pass_seconds(1, "files") >= 8);
+  CHECK(std::max({pass_seconds(1, "replicas"), pass_seconds(2, "replicas"), pass_seconds(3, "replicas")}) >= 4);
+}
+
 TEST_CASE("Damage: a small file is written anew with its latest content, and health says if that fails") {
   RottingCluster test;
   for (const uint32_t per_second : {5, 6}) {
