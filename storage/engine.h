@@ -171,7 +171,7 @@ class Engine : public EngineReader {
   /// after the import is gone. At most one import per key. Suspends.
   virtual Result<std::unique_ptr<RangeImport>> BeginImport(ByteView import_key, std::span<const KeyRange> ranges) = 0;
 
-  /// A guess at the bytes a range takes, files and memory. Never suspends.
+  /// A guess at the bytes a range takes, files and memory. Suspends if it must read an index from the disk.
   virtual uint64_t ApproximateBytes(const KeyRange& range) = 0;
   /// How the engine is: sizes and counts for people, with names that stay. Never suspends.
   virtual std::vector<EngineFigure> Figures() = 0;
@@ -208,9 +208,12 @@ class Engine : public EngineReader {
   /// Rewrites all files without what was deleted or overwritten, a few files at a time. Before each step it asks
   /// `has_room` for the bytes that it may write, and ends with kCancelled if not. One call at a time. Suspends.
   virtual Status Compact(FunctionRef<bool(uint64_t)> /*has_room*/) { return Status::Ok(); }
-  /// Flushes, and compares the checksums of all files. `after_file` gets the size of each, and may suspend. kCorruption
-  /// names the first file that is damaged or stays unreadable. Errors of Flush. Suspends.
-  virtual Status Scrub(FunctionRef<void(uint64_t)> /*after_file*/) { return Status::Ok(); }
+  /// Flushes, and compares the checksums of the files whose numbers are less than `below`, the highest first.
+  /// `after_file` gets the number and the size of each, and may suspend. kCorruption names the first file that is
+  /// damaged or stays unreadable. Errors of Flush. Suspends.
+  virtual Status Scrub(uint64_t /*below*/, FunctionRef<void(uint64_t number, uint64_t bytes)> /*after_file*/) {
+    return Status::Ok();
+  }
 };
 
 }  // namespace orrery

@@ -23,14 +23,11 @@ class DrawnLog {
     entry_bytes_ = std::array{100, 5'000, 90'000}[random_.Below(3)];
     options_.log_entries_min = std::array{0, 1, 8, 40}[random_.Below(4)];
     options_.log_entries_max = std::array{1, 10, 60, 1'000'000}[random_.Below(4)];
-    options_.log_bytes_max = std::array{1, 30 * entry_bytes_, 4 << 20}[random_.Below(3)];
     options_.log_gc_ticks = options_.raft.election_ticks;
-    if (random_.Chance(0.4)) others_.Set(random_.Below(2 * options_.log_bytes_max));
     retention_.Reset(LogIndex(), LogIndex(), 0);
     for (raft::Progress& each : progress()) each.match = LogIndex();
-    trial_.Note(fmt::format("entries of {} bytes; keep {} to {} entries, and {} bytes, of which other regions use {}",
-                            entry_bytes_, options_.log_entries_min, options_.log_entries_max, options_.log_bytes_max,
-                            others_.used()));
+    trial_.Note(fmt::format("entries of {} bytes; keep {} to {} entries", entry_bytes_, options_.log_entries_min,
+                            options_.log_entries_max));
   }
 
   /// Everything from one look at the log to the next.
@@ -50,13 +47,8 @@ class DrawnLog {
     const int64_t kept =
         std::min(static_cast<int64_t>(options_.log_entries_min), applied_ - last_ + (1 << 20) / entry_bytes_);
     const int64_t spare = std::min(needs.anybody, is_aged ? applied_ : applied_ - kept);
-    const int64_t own_bytes = (last_ - cut_) * entry_bytes_;
-    const auto limit = static_cast<int64_t>(options_.log_bytes_max);
-    const int64_t total = own_bytes + static_cast<int64_t>(others_.used());
-    const int64_t share = total > limit ? limit * own_bytes / total : limit;
-    const int64_t excess =
-        std::max(applied_ - static_cast<int64_t>(options_.log_entries_max), last_ - share / entry_bytes_);
-    const int64_t most = std::max(spare, std::min(excess + 1, needs.surely));  // The share is rounded.
+    const int64_t excess = applied_ - static_cast<int64_t>(options_.log_entries_max);
+    const int64_t most = std::max(spare, std::min(excess, needs.surely));
     const int64_t least = std::max(spare, std::min(excess, needs.perhaps));
 
     std::optional<LogIndex> cut;
@@ -74,6 +66,9 @@ class DrawnLog {
     ORRERY_ASSERT_THAT(cut_ <= most, "a cut keeps what is needed");
     ORRERY_ASSERT_THAT(cut_ >= least || is_aged, "a cut removes all that is due");
     trial_.Saw(cut_ > needs.anybody ? "cut past a follower" : (is_aged ? "aged cut" : "cut"));
+    for (const raft::Progress& each : progress()) {
+      if (each.match < *cut && !is_claiming_[each.peer]) passed_[each.peer] = cut_;
+    }
     retention_.AllowCut(*cut);
     retention_.OnCompacted(*cut);
   }
@@ -110,6 +105,7 @@ class DrawnLog {
       follower.pending_snapshot = Index(has = applied_);
       retention_.claims().Begin(follower.peer, follower.pending_snapshot);
       snapshots_[follower.peer] = {};
+      passed_[follower.peer] = 0;
     } else {
       follower.state = has < cut_ || random_.Chance(0.1) ? State::kProbe : State::kReplicate;
       if (has >= cut_ && random_.Chance(0.6)) has = random_.Chance(0.6) ? last_ : random_.Between(has, last_);
@@ -126,7 +122,9 @@ class DrawnLog {
       is_sure |= snapshot.is_behind && snapshot.looks_since <= 4 * snapshot.looks_sending;
       is_possible = snapshot.is_behind && snapshot.looks_since <= 4 * (snapshot.looks_sending + 1);
     }
-    needs.anybody = std::min(needs.anybody, has);
+    // No entry helps a follower that a cut has passed, until its next snapshot begins.
+    if (has >= passed_[follower.peer]) needs.anybody = std::min(needs.anybody, has);
+    is_claiming_[follower.peer] = is_possible;
     if (is_sure) needs.surely = std::min(needs.surely, has);
     if (is_sure || is_possible) needs.perhaps = std::min(needs.perhaps, has);
   }
@@ -139,10 +137,11 @@ class DrawnLog {
   int64_t applied_ = 0;
   int64_t last_ = 0;
   std::map<PeerId, Snapshot> snapshots_;  ///< The last one of each follower.
+  std::map<PeerId, int64_t> passed_;      ///< The cut that has left each follower behind; 0 if none has.
+  std::map<PeerId, bool> is_claiming_;    ///< Whether each follower is still catching up after a snapshot.
   RegionOptions options_;
   NoProbes probes_;
   Budget budget_;
-  BudgetShare others_{budget_};
   LogRetention retention_{options_, budget_, probes_};
 };
 

@@ -145,7 +145,9 @@ class CheckedEngine final : public Engine {
   EngineBacklog Backlog() override { return engine_->Backlog(); }
   std::optional<Bytes> Observe(RowObserver* observer) override { return engine_->Observe(observer); }
   uint64_t Reclaims() override { return engine_->Reclaims(); }
-  Status Scrub(FunctionRef<void(uint64_t)> after_file) override { return engine_->Scrub(after_file); }
+  Status Scrub(uint64_t below, FunctionRef<void(uint64_t, uint64_t)> after_file) override {
+    return engine_->Scrub(below, after_file);
+  }
 
  private:
   ReadCheck CheckOfPresent() { return {rows_.Present(), ReadCheck::LogRows::kIgnored, checks_.report}; }

@@ -7,6 +7,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
+#include "storage/key_codec.h"
 
 // A peer's beginning, and what its leadership offers to others.
 
@@ -42,7 +43,15 @@ Status Peer::Load() {
   std::unique_ptr<StateMachine> machine = context_.make_machine(region_id());
   ORRERY_RETURN_IF_ERROR(machine->Load(context_.engine));
   ORRERY_RETURN_IF_ERROR(LoadMerge());
+  uint64_t log_bytes = 0;
+  if (log_.LastIndex() >= log_.FirstIndex()) {
+    log_bytes = context_.engine.ApproximateBytes({.family = ColumnFamily::kRaft,
+                                                  .begin = RaftEntryKey(region_id(), log_.FirstIndex()),
+                                                  .end = RaftEntryKey(region_id(), log_.LastIndex().Next())});
+  }
   Begin(std::move(machine));
+  // The estimate counts whole blocks, so it misses a short log.
+  if (log_bytes > retention_.bytes()) retention_.Reset(log_.FirstIndex().Previous(), log_.LastIndex(), log_bytes);
   return Status::Ok();
 }
 

@@ -186,6 +186,8 @@ class Peer final : public Leadership {
   PeerId BestTransferTarget() const;
   /// Leader: proposes to cut the log now, keeping nothing that everybody has.
   Status ForceCompact();
+  /// Truncates this replica's log without a command, as LogRetention::GiveUp says. A sleeping replica stays asleep.
+  void GiveUpLog();
   /// A founder campaigns without waiting for its timeout: its region has no leader yet.
   void CampaignAsFounder();
   void ReportUnreachable(StoreId store);
@@ -297,6 +299,8 @@ class Peer final : public Leadership {
     return *typed;
   }
   uint64_t log_bytes() const { return retention_.bytes(); }
+  /// The part of log_bytes() that is not waiting to be truncated.
+  uint64_t kept_log_bytes() const { return retention_.kept_bytes(); }
   /// Of a leader; else empty.
   const std::vector<FollowerWatch::Follower>& followers() const { return followers_.followers(); }
 

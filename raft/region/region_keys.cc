@@ -37,6 +37,12 @@ std::vector<KeyRange> ReplicatedRows(ByteView begin, ByteView end) {
   return ranges;
 }
 
+uint64_t ApproximateRowBytes(Engine& engine, ByteView begin, ByteView end) {
+  uint64_t bytes = 0;
+  for (const KeyRange& rows : ReplicatedRows(begin, end)) bytes += engine.ApproximateBytes(rows);
+  return bytes;
+}
+
 std::vector<KeyRange> AllRows(RegionId region, ByteView begin, ByteView end) {
   std::vector<KeyRange> ranges = ReplicatedRows(begin, end);
   ranges.push_back(MachineRows(region));

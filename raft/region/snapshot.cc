@@ -35,7 +35,7 @@ Status Peer::OnInstalled(const raft::Ready& ready) {
   record_ = storage_.record();
   applied_ = ready.snapshot->index;
   applied_term_ = ready.snapshot->term;
-  retention_.Reset(applied_, log_.LastIndex(), 0);
+  retention_.OnInstalled(applied_, log_.LastIndex());
   installing_ = false;
   if (context_.observer != nullptr) {
     context_.observer->OnSnapshotInstalled(region_id(), id(), applied_, applied_term_);

@@ -298,7 +298,9 @@ void StoreServices::FollowAccessPolicy() {
 }
 
 void StoreServices::Stop(Deadline deadline) {
-  PollUntil(runtime_, config_.options.region.tick, deadline, [this] { return data_.store().HandOverLeaderships(); });
+  std::map<RegionId, Term> handed_over;
+  PollUntil(runtime_, config_.options.region.tick, deadline,
+            [&] { return data_.store().HandOverLeaderships(handed_over); });
   server_.Stop();
   if (redis_coordination_) redis_coordination_->pushes.AnswerAll();
 }

@@ -95,6 +95,10 @@ void SpaceWatch::Run() {
 SpaceLevel SpaceWatch::Measure() {
   written_at_measure_ = store_.parts().committer.stats().bytes;
   free_bytes_ = runtime_.disk.FreeBytes();
+  // Logs may take as much as is still free above the reserve, so they go well before writes are refused. An eighth of
+  // the reserve remains for them, because snapshots would need more space than a short log.
+  const uint64_t spare_bytes = std::max(free_bytes_.value_or(UINT64_MAX), reserve_bytes_) - reserve_bytes_;
+  store_.log_room().SetDiskLimit(std::max(spare_bytes, reserve_bytes_ / 8));
   const SpaceLevel level = LevelOfSpace(free_bytes_.value_or(UINT64_MAX), reserve_bytes_, level_);
   if (std::exchange(level_, level) == level) return level;
   if (level != SpaceLevel::kOk) ORRERY_PROBE(runtime_.probes, "server.space.short");

@@ -310,7 +310,7 @@ bool StoreAgent::IsDue(const Peer& peer) {
     if (now < last.next && is_heard) return false;
     // A member that returns may catch up, and the region sleep again, between two looks.
     const bool same = is_heard && last.applied == peer.applied() && last.pending == PendingMembers(peer);
-    if (peer.asleep() && last.asleep && same && !HasShrunk(peer, last)) return false;
+    if (peer.asleep() && last.asleep && same) return false;
   }
   if (last.epoch.version != peer.region().epoch.version) parts_.loads.Forget(peer.region_id());
   if (!(last.epoch == peer.region().epoch)) busy_ = true;  // The other parts of a split follow.
@@ -324,20 +324,30 @@ bool StoreAgent::IsDue(const Peer& peer) {
   return true;
 }
 
-/// A region's size falls only when the engine has compacted its deletions, and by then it may sleep.
-bool StoreAgent::HasShrunk(const Peer& peer, LastReport& last) const {
-  const uint64_t reclaims = parts_.store.parts().engine.Reclaims();
-  if (std::exchange(last.reclaims, reclaims) == reclaims) return false;
-  last.next = parts_.runtime.clock.Now() + kIdleReport.Get();
-  return ReportOf(peer).size_bytes < last.size_bytes - last.size_bytes / 16;
+/// A region's size falls only when the engine has compacted its deletions, and by then it may sleep. Makes its report
+/// due if it has shrunk. Suspends.
+void StoreAgent::CheckShrinking(RegionId region) {
+  const Peer* peer = parts_.store.Find(region);
+  auto last = reported_.find(region);
+  const Instant now = parts_.runtime.clock.Now();
+  if (peer == nullptr || !peer->asleep() || last == reported_.end() || !last->second.asleep) return;
+  Engine& engine = parts_.store.parts().engine;
+  if (now < last->second.next || std::exchange(last->second.reclaims, engine.Reclaims()) == engine.Reclaims()) return;
+  const uint64_t bytes = ApproximateRowBytes(engine, peer->region().begin, peer->region().end);
+  last = reported_.find(region);
+  if (last == reported_.end()) return;
+  if (bytes < last->second.size_bytes - last->second.size_bytes / 16) {
+    last->second.asleep = false;
+  } else {
+    last->second.next = now + kIdleReport.Get();
+  }
 }
 
+/// Suspends, after which `peer` may be gone.
 RegionReport StoreAgent::ReportOf(const Peer& peer) const {
   RegionReport report{.region = peer.region(), .leader = peer.id(), .term = peer.term(), .applied = peer.applied()};
-  for (const KeyRange& rows : ReplicatedRows(report.region.begin, report.region.end)) {
-    report.size_bytes += parts_.store.parts().engine.ApproximateBytes(rows);
-  }
   report.pending = PendingMembers(peer);
+  report.size_bytes = ApproximateRowBytes(parts_.store.parts().engine, report.region.begin, report.region.end);
   return report;
 }
 
@@ -351,9 +361,14 @@ void StoreAgent::ReportRegions() {
   std::vector<RegionReport> reports;
   size_t key_bytes = 0;
   for (const RegionId region : led) {
+    CheckShrinking(region);
     Peer* peer = parts_.store.Find(region);
     if (peer == nullptr || !peer->is_leader() || !IsDue(*peer)) continue;
-    const RegionReport& report = reports.emplace_back(ReportOf(*peer));
+    RegionReport measured = ReportOf(*peer);
+    peer = parts_.store.Find(region);
+    // A region that has changed meanwhile is due again.
+    if (peer == nullptr || !peer->is_leader() || !(peer->region().epoch == measured.region.epoch)) continue;
+    const RegionReport& report = reports.emplace_back(std::move(measured));
     reported_[region].size_bytes = report.size_bytes;
     const Oversize size{.estimate = report.size_bytes, .limit = parts_.config.placement.split_bytes};
     if (IsLarge(region, size)) Split(region, {}, size);

@@ -94,7 +94,7 @@ class StoreAgent {
   void ReportRegions();
   bool Send(std::span<const RegionReport> reports);
   bool IsDue(const Peer& peer);
-  bool HasShrunk(const Peer& peer, LastReport& last) const;
+  void CheckShrinking(RegionId region);
   RegionReport ReportOf(const Peer& peer) const;
   bool IsLarge(RegionId region, const Oversize& size);
 

@@ -28,6 +28,7 @@
 #include "storage/rocks/rocks_journal.h"
 #include "storage/rocks/rocks_wal.h"
 #include "storage/rocks/table_purge.h"
+#include "storage/rocks/table_indexes.h"
 #include "storage/rocks/write_pacer.h"
 #include "storage/wal/synced_sizes.h"
 #include "storage/wal/wal_check.h"
@@ -105,7 +106,7 @@ struct RocksCore {
   /// Stops the store soon after a background job has failed, whether or not anything is written meanwhile: it must not
   /// go on as a follower, or serve reads, on an engine that can never write again.
   void StartWatch();
-  /// Starts the fiber that writes out deletions and resizes the block cache (rocks_maintenance.cc).
+  /// Starts the fiber that writes out deletions and chooses compactions (rocks_maintenance.cc).
   void StartMaintenance();
   /// Turns RocksDB's own compactions off until one may find room again (rocks_maintenance.cc). Suspends.
   void PauseCompactions();
@@ -141,10 +142,10 @@ struct RocksCore {
   const std::shared_ptr<JobErrors> job_errors = std::make_shared<JobErrors>();
   const std::shared_ptr<BlobFileCounts> blob_files = std::make_shared<BlobFileCounts>();
   const std::shared_ptr<WalSyncBarrier> sync_barrier = std::make_shared<WalSyncBarrier>();
+  const std::shared_ptr<TableIndexes> indexes = std::make_shared<TableIndexes>(options);
   std::unique_ptr<rocksdb::DB> db;
-  std::shared_ptr<rocksdb::Cache> block_cache;  ///< May be null.
+  std::shared_ptr<rocksdb::Cache> block_cache;
   std::array<rocksdb::ColumnFamilyHandle*, kColumnFamilyCount> handles{};
-  uint64_t cache_bytes_max = options.block_cache_bytes;  ///< What indexes and filters leave to it.
   uint64_t boot = 0;
   WalMarker marker;  ///< Every batch carries its mark (wal_check.h).
   // Whoever reads on a thread of his own drops them there.

@@ -223,7 +223,7 @@ uint64_t RocksEngine::ApproximateBytes(const KeyRange& range) {
   }
   // RocksDB wants an end. Nothing sorts behind this one that a guess would miss.
   static constexpr ByteView kFarEnd("\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff", 16);
-  core_->Inline([&] {
+  const auto estimate = [&] {
     const rocksdb::Range asked(ToSlice(range.begin), ToSlice(range.end.empty() ? kFarEnd : ByteView(range.end)));
     rocksdb::SizeApproximationOptions what;
     what.include_memtables = true;
@@ -235,7 +235,8 @@ uint64_t RocksEngine::ApproximateBytes(const KeyRange& range) {
     for (const auto& [name, table] : tables) {
       bytes += BlobBytesIn(table->user_collected_properties, range.begin, range.end);
     }
-  });
+  };
+  if (!core_->TryInline(estimate)) core_->InReadJob(estimate);
   return bytes;
 }
 

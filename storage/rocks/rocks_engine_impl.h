@@ -75,7 +75,7 @@ class RocksEngine final : public Engine {
   std::optional<Bytes> Observe(RowObserver* observer) override { return core_->observed.Observe(observer); }
   uint64_t Reclaims() override { return core_->reclaims; }
   Status Compact(FunctionRef<bool(uint64_t)> has_room) override;
-  Status Scrub(FunctionRef<void(uint64_t)> after_file) override;
+  Status Scrub(uint64_t below, FunctionRef<void(uint64_t, uint64_t)> after_file) override;
 
  private:
   std::unique_ptr<RocksCore> core_;

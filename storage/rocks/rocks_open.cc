@@ -100,12 +100,14 @@ Status OpenDb(RocksCore& core, bool created) {
   options.listeners.push_back(core.job_errors);
   options.listeners.push_back(core.blob_files);
   options.listeners.push_back(core.sync_barrier);
+  options.listeners.push_back(core.indexes);
   const auto cache = MakeBlockCache(core.options);
   core.block_cache = cache;
   std::vector<rocksdb::ColumnFamilyDescriptor> families;
   for (int i = 0; i < kColumnFamilyCount; ++i) {
     const auto family = static_cast<ColumnFamily>(i);
     families.emplace_back(std::string(ColumnFamilyName(family)), MakeFamilyOptions(core.options, family, cache));
+    families.back().options.table_factory = core.indexes->Wrap(families.back().options.table_factory);
     families.back().options.memtable_factory = NewTreeMemTableFactory();
     families.back().options.compaction_filter_factory = core.purge_filters;
     families.back().options.periodic_compaction_seconds = 0;  // With a filter, RocksDB would rewrite all every month.
