@@ -77,6 +77,7 @@ std::optional<LogIndex> LogRetention::Tick(const raft::Raft& raft, LogIndex firs
     const LogIndex everywhere = SafeToCompact(raft, applied, 0);
     if (everywhere.value() + 1 >= first.value() + kAgedEntriesMin) {
       ORRERY_PROBE(probes_, "region.log_gc.aged");
+      claims_.NoteCut(raft.progress(), everywhere);
       return everywhere;
     }
   }

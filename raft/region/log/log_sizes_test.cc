@@ -42,8 +42,8 @@ TEST_CASE("LogSizes: a log of gigabytes keeps its total, and its sizes near both
   constexpr uint64_t kEntryBytes = 100'000;
   const LogSizes sizes = Even(50'000, kEntryBytes);
   CHECK(sizes.bytes() == 50'000 * kEntryBytes);
-  CHECK(sizes.BytesAfter(LogIndex(7)) == (50'000 - 7) * kEntryBytes);
-  CHECK(sizes.CutFor(10 * kEntryBytes) == LogIndex(50'000 - 10));
+  CHECK(sizes.BytesAfter(LogIndex(100 + 7)) == (50'000 - 7) * kEntryBytes);
+  CHECK(sizes.CutFor(10 * kEntryBytes) == LogIndex(100 + 50'000 - 10));
 }
 
 TEST_CASE("LogSizes: entries that replace others") {
