@@ -9,7 +9,7 @@ orrery_library(orrery_storage
     rocks/entry_tree.cc cache/read_cache_audit.cc rocks/tree_memtable.cc
     rocks/blob_check.cc damage_record.cc guarded_disk.cc rocks/manifest.cc rocks/rocks_scrub.cc wal/synced_sizes.cc
     journal/format.cc journal/log_rows.cc journal/reader.cc journal/writer.cc rocks/rocks_journal.cc rocks/rocks_wal.cc
-    rocks/manifest_guard.cc rocks/torn_manifest.cc rocks/write_pacer.cc
+    rocks/manifest_guard.cc rocks/table_summary.cc rocks/torn_manifest.cc rocks/write_pacer.cc
     journal/deferred_rows.cc journal/sorted_batch.cc
     dropped_ranges.cc rocks/range_drops.cc rocks/table_purge.cc
     rocks/table_indexes.cc rocks/table_moves.cc
@@ -29,7 +29,7 @@ orrery_test(orrery_storage_test
 orrery_test(orrery_storage_sim_test
   SOURCES engine_conformance_test.cc engine_watch_test.cc large_value_test.cc row_observer_test.cc storage_sim_test.cc testing/sim_harness.cc
     import_kill_test.cc rocks/range_drops_test.cc rocks/compaction_guard_test.cc journal/held_rows_test.cc journal/journal_test.cc rocks/manifest_guard_test.cc
-    rocks/point_read_test.cc rocks/write_pacer_test.cc rocks/large_store_test.cc
+    rocks/point_read_test.cc rocks/table_summary_test.cc rocks/write_pacer_test.cc rocks/large_store_test.cc
   LIBRARIES orrery_storage_testing orrery_sim_rocks orrery_sim_rocks_hooks)
 
 # The log check against the simulated disk.

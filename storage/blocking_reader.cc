@@ -2,6 +2,7 @@
 
 #include "storage/rocks/rocks_engine_impl.h"
 #include "storage/rocks/rocks_options.h"
+#include "storage/rocks/table_summary.h"
 
 namespace orrery {
 namespace {
@@ -15,9 +16,8 @@ const RocksSnapshot& RocksSnapshotOf(const EngineSnapshot& snapshot) {
 /// RocksDB's own iterator within bounds.
 class BlockingIterator final : public EngineIterator {
  public:
-  BlockingIterator(RocksCore& core, const rocksdb::Snapshot* snapshot, const KeyRange& range)
+  BlockingIterator(RocksCore& core, const rocksdb::Snapshot* snapshot, const KeyRange& range, rocksdb::ReadOptions read)
       : core_(core), range_(range), lower_(ToSlice(range_.begin)), upper_(ToSlice(range_.end)) {
-    rocksdb::ReadOptions read = WalkOptions();
     read.snapshot = snapshot;
     if (!range_.begin.empty()) read.iterate_lower_bound = &lower_;
     if (!range_.end.empty()) read.iterate_upper_bound = &upper_;
@@ -96,7 +96,17 @@ std::optional<Result<std::optional<Bytes>>> BlockingReader::TryGet(ColumnFamily 
 
 std::unique_ptr<EngineIterator> BlockingReader::NewIterator(const KeyRange& range) {
   return NewIteratorAround(dropped_, range, [this](const KeyRange& part) {
-    return std::make_unique<BlockingIterator>(core_, snapshot_, part);
+    return std::make_unique<BlockingIterator>(core_, snapshot_, part, WalkOptions());
+  });
+}
+
+std::unique_ptr<EngineIterator> BlockingReader::NewRecentScan(const KeyRange& range, uint64_t after) {
+  rocksdb::ReadOptions read = WalkOptions();
+  read.table_filter = [after](const rocksdb::TableProperties& table) {
+    return NewestIn(table.user_collected_properties) > after;
+  };
+  return NewIteratorAround(dropped_, range, [this, read](const KeyRange& part) {
+    return std::make_unique<BlockingIterator>(core_, snapshot_, part, read);
   });
 }
 

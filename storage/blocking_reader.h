@@ -22,6 +22,8 @@ class BlockingReader final : public EngineReader {
   std::optional<Result<std::optional<Bytes>>> TryGet(ColumnFamily family, ByteView key) override;
   std::unique_ptr<EngineIterator> NewIterator(const KeyRange& range) override;
   Status ScanNow(const KeyRange& range, FunctionRef<bool(ByteView key, ByteView value)> visit) override;
+  /// As EngineSnapshot::NewRecentScan.
+  std::unique_ptr<EngineIterator> NewRecentScan(const KeyRange& range, uint64_t after);
 
  private:
   RocksCore& core_;

@@ -96,6 +96,23 @@ struct CachedKey {
   Bytes long_value;  ///< As given to EngineSnapshot::CacheLongValue for that version; empty if none was.
 };
 
+/// What one table has recorded of a run of its rows. Other tables may overwrite or delete these rows.
+struct RowSample {
+  /// The rows lie roughly in (after, last]. Both bounds may be shortened, so they need not be valid keys.
+  Bytes after;
+  Bytes last;
+  uint64_t puts = 0;
+  uint64_t deletions = 0;
+  uint64_t bytes = 0;  ///< The size of the keys and values of the puts.
+};
+
+/// A rough description of a range, as EngineSnapshot::Sample returns it.
+struct SampledRange {
+  std::vector<RowSample> samples;  ///< Those whose `last` lies in the range, in no order.
+  /// Walks forward over the rows that no sample describes, which may include deleted ones. Never null.
+  std::unique_ptr<EngineIterator> rest;
+};
+
 /// A consistent view over all families, pinned until destroyed. Long-lived ones keep old data on the disk.
 class EngineSnapshot : public EngineReader {
  public:
@@ -104,6 +121,15 @@ class EngineSnapshot : public EngineReader {
   /// It changes direction only by a seek, and neither bounds nor seeks may fall between two versions of a key. Create
   /// and destroy it on the event loop. Never suspends.
   virtual std::unique_ptr<EngineIterator> NewScan(const KeyRange& range, uint64_t /*at*/) { return NewIterator(range); }
+  /// Walks forward over a range of ColumnFamily::kWrite, and skips the tables that have no version above the timestamp
+  /// `after`. The versions above `after` are exactly those of NewIterator. The caller must ignore the others, except as
+  /// positions: they may be missing, and deleted ones may appear. Never suspends.
+  virtual std::unique_ptr<EngineIterator> NewRecentScan(const KeyRange& range, uint64_t /*after*/) {
+    return NewIterator(range);
+  }
+  /// Describes a range by what its tables have recorded, without reading them. The answer depends on the layout of the
+  /// tables, which may be newer than the snapshot. Errors as of a read. Suspends.
+  virtual Result<SampledRange> Sample(const KeyRange& range) { return SampledRange{{}, NewIterator(range)}; }
   /// The newest version of a key of ColumnFamily::kWrite, if it has any. Suspends when it is not in memory.
   virtual Result<std::optional<EngineVersion>> GetNewest(ByteView row_key);
   /// The same, if that is known at once and the key has no row in ColumnFamily::kLock; else null. Valid until the next

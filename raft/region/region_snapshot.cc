@@ -16,6 +16,13 @@ Bytes EarlierEnd(ByteView a, ByteView b) {
   return Bytes(std::min(a, b));
 }
 
+KeyRange RangeWithin(const Region& region, ColumnFamily family, ByteView begin, ByteView end) {
+  KeyRange range{
+      .family = family, .begin = Bytes(std::max<ByteView>(begin, region.begin)), .end = EarlierEnd(end, region.end)};
+  if (!range.end.empty() && range.end < range.begin) range.end = range.begin;
+  return range;
+}
+
 }  // namespace
 
 Result<std::optional<Bytes>> RegionSnapshot::Get(ColumnFamily family, ByteView row_key) const {
@@ -33,11 +40,16 @@ std::optional<Result<std::optional<Bytes>>> RegionSnapshot::TryGet(ColumnFamily 
 
 std::unique_ptr<EngineIterator> RegionSnapshot::Scan(ColumnFamily family, ByteView begin, ByteView end,
                                                      uint64_t at) const {
-  KeyRange range{.family = family,
-                 .begin = Bytes(std::max<ByteView>(begin, region_->begin)),
-                 .end = EarlierEnd(end, region_->end)};
-  if (!range.end.empty() && range.end < range.begin) range.end = range.begin;
-  return state_->NewScan(range, at);
+  return state_->NewScan(RangeWithin(*region_, family, begin, end), at);
+}
+
+std::unique_ptr<EngineIterator> RegionSnapshot::ScanRecent(ByteView begin, ByteView end, uint64_t after) const {
+  if (after == 0) return Scan(ColumnFamily::kWrite, begin, end);
+  return state_->NewRecentScan(RangeWithin(*region_, ColumnFamily::kWrite, begin, end), after);
+}
+
+Result<SampledRange> RegionSnapshot::Sample(ColumnFamily family) const {
+  return state_->Sample(RangeWithin(*region_, family, "", ""));
 }
 
 std::unique_ptr<EngineIterator> RegionSnapshot::Versions(Bytes begin, Bytes end) const {

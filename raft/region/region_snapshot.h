@@ -44,7 +44,11 @@ class RegionSnapshot {
   /// Walks the rows of [begin, end) that lie in the region; an empty `end` is "to the region's end". Dies before this.
   /// `at`, and the rules for bounds and direction, are those of EngineSnapshot::NewScan.
   std::unique_ptr<EngineIterator> Scan(ColumnFamily family, ByteView begin, ByteView end, uint64_t at = 0) const;
-  /// Walks versions of one key. Requires: the region holds it. Dies before this.
+  /// As Scan of ColumnFamily::kWrite, with the rules of EngineSnapshot::NewRecentScan.
+  std::unique_ptr<EngineIterator> ScanRecent(ByteView begin, ByteView end, uint64_t after) const;
+  /// As EngineSnapshot::Sample, for the whole region. The result dies before this. Suspends.
+  Result<SampledRange> Sample(ColumnFamily family) const;
+  /// Walks versions between any bounds. Requires: the region holds both. Dies before this.
   std::unique_ptr<EngineIterator> Versions(Bytes begin, Bytes end) const;
   /// As EngineSnapshot::GetNewest. Requires: the region holds `row_key`. Suspends when it is not in memory.
   Result<std::optional<EngineVersion>> GetNewest(ByteView row_key) const;

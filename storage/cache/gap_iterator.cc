@@ -80,7 +80,7 @@ void GapIterator::Walk(bool forward, KeySpan span) {
     if (stretch != rest) ORRERY_PROBE(core_.runtime.probes, "storage.scan.gap_jumped");
     if (!stretch) return;
     stretch_ = *std::move(stretch);
-    rows_.emplace(core_, KeyRange{family_, stretch_.begin, stretch_.end}, snapshot_, false);
+    rows_.emplace(core_, KeyRange{family_, stretch_.begin, stretch_.end}, snapshot_);
     if (rows_expected_ > 0) rows_->Expect(std::exchange(rows_expected_, 0));  // Later stretches may be much shorter.
     if (!fills_cache_) rows_->BypassCache();
     rows_->ReportEmptySpans(gap_steps_);

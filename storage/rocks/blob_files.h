@@ -2,14 +2,10 @@
 
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
-#include <rocksdb/table_properties.h>
 
 #include <atomic>
 #include <cstdint>
-#include <memory>
 #include <span>
-
-#include "runtime/base/bytes.h"
 
 /// What RocksDB leaves to us about its blob files, where large values lie apart from their keys. Internal.
 namespace orrery {
@@ -28,13 +24,6 @@ class BlobFileCounts final : public rocksdb::EventListener {
   std::atomic<uint64_t> written_ = 0;
   std::atomic<uint64_t> collected_ = 0;
 };
-
-/// Makes every table note how many bytes of blob files its keys stand for: RocksDB (7.8) leaves them out when it is
-/// asked how large a range is.
-std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewBlobBytesNotes();
-/// The bytes in blob files that belong to keys of [begin, end) in a table with such a note: a guess. An empty `end` is
-/// "no end". 0 where there is no note, or a malformed one.
-uint64_t BlobBytesIn(const rocksdb::UserCollectedProperties& properties, ByteView begin, ByteView end);
 
 /// Corruption, naming the file, if a blob file is missing or has another size than the manifest says. RocksDB (7.8)
 /// looks at its tables only when it opens. Blocking.

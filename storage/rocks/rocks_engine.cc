@@ -2,17 +2,20 @@
 
 #include <rocksdb/statistics.h>
 
+#include <algorithm>
+#include <tuple>
+
 #include "runtime/base/probe.h"
 #include "runtime/fiber/long_work.h"
 #include "runtime/fiber/stage_times.h"
 #include "storage/cache/gap_iterator.h"
 #include "storage/cache/read_cache_audit.h"
 #include "storage/cache/version_keys.h"
-#include "storage/rocks/blob_files.h"
 #include "storage/rocks/rocks_engine_impl.h"
 #include "storage/rocks/rocks_import.h"
 #include "storage/rocks/rocks_iterator.h"
 #include "storage/rocks/rocks_options.h"
+#include "storage/rocks/table_summary.h"
 
 namespace orrery {
 namespace {
@@ -42,10 +45,11 @@ Result<std::optional<Bytes>> Answer(RocksCore& core, const rocksdb::Status& stat
   return core.ReadStatus(status);
 }
 
-const rocksdb::Snapshot* PinNow(RocksCore& core) {
-  const rocksdb::Snapshot* snapshot = nullptr;
-  core.Inline([&] { snapshot = core.db->GetSnapshot(); });
-  return snapshot;
+/// Points into `range`.
+rocksdb::Range RangeForGuess(const KeyRange& range) {
+  // RocksDB wants an end. Nothing sorts behind this one that a guess would miss.
+  static constexpr ByteView kFarEnd("\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff", 16);
+  return {ToSlice(range.begin), ToSlice(range.end.empty() ? kFarEnd : ByteView(range.end))};
 }
 
 /// One for all reads between two writes.
@@ -53,7 +57,10 @@ std::shared_ptr<const rocksdb::Snapshot> SharePresent(RocksCore& core) {
   const auto release = [&core](const rocksdb::Snapshot* snapshot) {
     core.Inline([&] { core.db->ReleaseSnapshot(snapshot); });
   };
-  if (core.present == nullptr) core.present.reset(PinNow(core), release);
+  if (core.present != nullptr) return core.present;
+  const rocksdb::Snapshot* snapshot = nullptr;
+  core.Inline([&] { snapshot = core.db->GetSnapshot(); });
+  core.present.reset(snapshot, release);
   return core.present;
 }
 
@@ -127,7 +134,7 @@ std::optional<Result<std::optional<Bytes>>> RocksSnapshot::TryGet(ColumnFamily f
 
 std::unique_ptr<EngineIterator> RocksSnapshot::NewIterator(const KeyRange& range) {
   return NewIteratorAround(dropped(), range, [this](const KeyRange& part) {
-    return std::make_unique<RocksIterator>(core_, part, snapshot_, false);
+    return std::make_unique<RocksIterator>(core_, part, snapshot_);
   });
 }
 
@@ -141,6 +148,43 @@ std::unique_ptr<EngineIterator> RocksSnapshot::NewScan(const KeyRange& range, ui
 
 bool RocksSnapshot::HasDroppedVersions(ByteView row_key) const {
   return dropped_ != nullptr && dropped_->Overlaps({ColumnFamily::kWrite, Bytes(row_key), BehindVersions(row_key)});
+}
+
+std::unique_ptr<EngineIterator> RocksSnapshot::NewRecentScan(const KeyRange& range, uint64_t after) {
+  ORRERY_ASSERT(range.family == ColumnFamily::kWrite);
+  return NewIteratorWithout(range, [after](const rocksdb::TableProperties& table) {
+    return NewestIn(table.user_collected_properties) <= after;
+  });
+}
+
+std::unique_ptr<EngineIterator> RocksSnapshot::NewIteratorWithout(const KeyRange& range, TableTest is_skipped) {
+  return NewIteratorAround(dropped(), range, [this, is_skipped = std::move(is_skipped)](const KeyRange& part) {
+    auto rows = std::make_unique<RocksIterator>(core_, part, snapshot_);
+    rows->SkipTables(is_skipped);
+    return rows;
+  });
+}
+
+Result<SampledRange> RocksSnapshot::Sample(const KeyRange& range) {
+  const std::vector<KeyRange> parts = dropped_ == nullptr ? std::vector{range} : dropped_->PartsLeft(range);
+  std::vector<RowSample> samples;
+  rocksdb::Status status;
+  core_.InReadJob([&] {
+    const rocksdb::Range asked = RangeForGuess(range);
+    rocksdb::TablePropertiesCollection tables;
+    status = core_.db->GetPropertiesOfTablesInRange(core_.Handle(range.family), &asked, 1, &tables);
+    for (const auto& [name, table] : tables) {
+      for (const KeyRange& part : parts) AddSamples(table->user_collected_properties, part, samples);
+    }
+    // The tables come in the order of a hash, which must not reach the caller.
+    std::ranges::sort(samples, {}, [](const RowSample& sample) {
+      return std::tie(sample.last, sample.after, sample.bytes, sample.puts, sample.deletions);
+    });
+  });
+  ORRERY_RETURN_IF_ERROR(core_.ReadStatus(status));
+  auto rest = NewIteratorWithout(
+      range, [](const rocksdb::TableProperties& table) { return HasSamples(table.user_collected_properties); });
+  return SampledRange{.samples = std::move(samples), .rest = std::move(rest)};
 }
 
 Result<std::optional<EngineVersion>> RocksSnapshot::GetNewest(ByteView row_key) {
@@ -217,14 +261,12 @@ Result<std::unique_ptr<RangeImport>> RocksEngine::BeginImport(ByteView import_ke
 
 uint64_t RocksEngine::ApproximateBytes(const KeyRange& range) {
   uint64_t bytes = 0;
-  if (const DroppedRanges* const dropped = core_->drops.dropped().get(); dropped && dropped->Overlaps(range)) {
+  if (const auto dropped = core_->drops.dropped(); dropped != nullptr && dropped->Overlaps(range)) {
     for (const KeyRange& part : dropped->PartsLeft(range)) bytes += ApproximateBytes(part);
     return bytes;
   }
-  // RocksDB wants an end. Nothing sorts behind this one that a guess would miss.
-  static constexpr ByteView kFarEnd("\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff", 16);
   const auto estimate = [&] {
-    const rocksdb::Range asked(ToSlice(range.begin), ToSlice(range.end.empty() ? kFarEnd : ByteView(range.end)));
+    const rocksdb::Range asked = RangeForGuess(range);
     rocksdb::SizeApproximationOptions what;
     what.include_memtables = true;
     what.include_files = true;

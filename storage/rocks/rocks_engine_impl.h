@@ -26,6 +26,8 @@ class RocksSnapshot final : public EngineSnapshot {
   std::unique_ptr<EngineIterator> NewIterator(const KeyRange& range) override;
   Status ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) override;
   std::unique_ptr<EngineIterator> NewScan(const KeyRange& range, uint64_t at) override;
+  std::unique_ptr<EngineIterator> NewRecentScan(const KeyRange& range, uint64_t after) override;
+  Result<SampledRange> Sample(const KeyRange& range) override;
   Result<std::optional<EngineVersion>> GetNewest(ByteView row_key) override;
   const CachedKey* TryGetNewestUnlocked(ByteView row_key) override;
   void CacheLongValue(ByteView row_key, uint64_t at, ByteView value) override {
@@ -41,7 +43,10 @@ class RocksSnapshot final : public EngineSnapshot {
   const DroppedRanges* dropped() const { return dropped_.get(); }
 
  private:
+  using TableTest = std::function<bool(const rocksdb::TableProperties&)>;
+
   bool HasDroppedVersions(ByteView row_key) const;
+  std::unique_ptr<EngineIterator> NewIteratorWithout(const KeyRange& range, TableTest is_skipped);
 
   RocksCore& core_;
   std::shared_ptr<const rocksdb::Snapshot> pin_;

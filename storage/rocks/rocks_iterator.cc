@@ -28,17 +28,16 @@ uint64_t StepsOf(const rocksdb::PerfContext& counters) {
 
 }  // namespace
 
-RocksIterator::RocksIterator(RocksCore& core, KeyRange range, const rocksdb::Snapshot* snapshot, bool own_snapshot)
-    : core_(core), range_(std::move(range)), snapshot_(snapshot), own_snapshot_(own_snapshot) {
-  lower_ = ToSlice(range_.begin);
-  upper_ = ToSlice(range_.end);
+RocksIterator::RocksIterator(RocksCore& core, KeyRange range, const rocksdb::Snapshot* snapshot)
+    : core_(core), range_(std::move(range)), snapshot_(snapshot) {
+  bounds_.start = ToSlice(range_.begin);
+  bounds_.limit = ToSlice(range_.end);
   ++core_.open_iterators;
 }
 
 RocksIterator::~RocksIterator() {
   core_.Inline([&] {
     source_.reset();
-    if (own_snapshot_) core_.db->ReleaseSnapshot(snapshot_);
   });
   --core_.open_iterators;
 }
@@ -50,7 +49,7 @@ Result<std::optional<EngineVersion>> RocksIterator::ReadNewest(RocksCore& core, 
                     .begin = Bytes(row_key.size() + kVersionBytes, '\0'),
                     .end = BehindVersions(row_key)};
   row_key.copy(versions.begin.data(), row_key.size());
-  RocksIterator row(core, std::move(versions), snapshot, false);
+  RocksIterator row(core, std::move(versions), snapshot);
   row.seeks_by_prefix_ = true;
   row.Expect(1);
   row.SeekToFirst();
@@ -113,6 +112,7 @@ uint32_t RocksIterator::NextPortionRows() {
 }
 
 void RocksIterator::Restart(Start start) {
+  ORRERY_ASSERT(start.forward || !filter_.skips);
   continues_ = false;
   unexpected_rows_ = 0;
   portions_ = 0;
@@ -139,6 +139,7 @@ void RocksIterator::Refill(const Start& start) {
   }
   if (!in_memory) core_.InReadJob([&] { Fill(start); });
   core_.read_steps += std::exchange(steps_, 0);
+  if (std::exchange(filter_.has_skipped, false)) ORRERY_PROBE(core_.runtime.probes, "storage.scan.table_skipped");
   if (in_memory) YieldAfterWork(kSeekWorkUnits + rows_.size() + WorkOfBytes(buffer_.size()));
   rows_expected_ -= std::min(rows_expected_, static_cast<uint32_t>(rows_.size()));
   status_ = core_.ReadStatus(rocks_status_);
@@ -148,15 +149,22 @@ void RocksIterator::Refill(const Start& start) {
   ended_ = true;
 }
 
-std::unique_ptr<rocksdb::Iterator> RocksIterator::Make(rocksdb::ReadOptions read) const {
+std::unique_ptr<rocksdb::Iterator> RocksIterator::Make(rocksdb::ReadOptions read) {
   read.snapshot = snapshot_;
   read.fill_cache = fills_cache_;
   if (seeks_by_prefix_) {
     read.total_order_seek = false;
     read.prefix_same_as_start = true;
   }
-  if (!range_.begin.empty()) read.iterate_lower_bound = &lower_;
-  if (!range_.end.empty()) read.iterate_upper_bound = &upper_;
+  if (filter_.skips) {
+    read.table_filter = [this](const rocksdb::TableProperties& table) {
+      const bool is_skipped = filter_.skips(table);
+      filter_.has_skipped |= is_skipped;
+      return !is_skipped;
+    };
+  }
+  if (!range_.begin.empty()) read.iterate_lower_bound = &bounds_.start;
+  if (!range_.end.empty()) read.iterate_upper_bound = &bounds_.limit;
   return std::unique_ptr<rocksdb::Iterator>(core_.db->NewIterator(read, core_.Handle(range_.family)));
 }
 
@@ -181,7 +189,7 @@ bool RocksIterator::FillFromMemory(const Start& start) {
 
 void RocksIterator::Position(rocksdb::Iterator& rows, const Start& start) {
   const rocksdb::Slice key = ToSlice(start.key);
-  if (seeks_by_prefix_) return rows.Seek(lower_);
+  if (seeks_by_prefix_) return rows.Seek(bounds_.start);
   if (start.from == From::kEdge) return start.forward ? rows.SeekToFirst() : rows.SeekToLast();
   // A key outside of the bounds is as good as the bound itself, which RocksDB leaves to the caller.
   if (start.forward && start.key < range_.begin) return rows.SeekToFirst();

@@ -3,8 +3,10 @@
 #include <rocksdb/iterator.h>
 #include <rocksdb/options.h>
 
+#include <functional>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "storage/cache/known_gaps.h"
@@ -19,8 +21,8 @@ namespace orrery {
 /// block. So an iterator on the loop serves once, and one that met an error is thrown away. Internal.
 class RocksIterator final : public EngineIterator {
  public:
-  /// `snapshot` is owned if `own_snapshot`, else outlives the iterator.
-  RocksIterator(RocksCore& core, KeyRange range, const rocksdb::Snapshot* snapshot, bool own_snapshot);
+  /// `snapshot` must outlive the iterator.
+  RocksIterator(RocksCore& core, KeyRange range, const rocksdb::Snapshot* snapshot);
   ~RocksIterator() override;
 
   /// As EngineSnapshot::GetNewest. It is the only seek by prefix, which skips the tables whose filters lack the key.
@@ -44,6 +46,9 @@ class RocksIterator final : public EngineIterator {
   /// a walk that begins at an end of its range and keeps its direction.
   void ReportEmptySpans(uint64_t steps) { span_steps_ = steps; }
   std::vector<KeySpan>& empty_spans() { return empty_spans_; }
+  /// Leaves out the tables, with their deletions, for which `skips` returns true. It is called on any thread. Call this
+  /// before the first seek, and walk only forward: RocksDB would visit every skipped table before the lower bound.
+  void SkipTables(std::function<bool(const rocksdb::TableProperties&)> skips) { filter_.skips = std::move(skips); }
 
  private:
   enum class From : uint8_t { kEdge, kKey, kBesideKey };
@@ -58,6 +63,11 @@ class RocksIterator final : public EngineIterator {
     size_t key_bytes;
     size_t value_bytes;
   };
+  /// The tables that the walk leaves out.
+  struct TableFilter {
+    std::function<bool(const rocksdb::TableProperties&)> skips;  ///< Empty if all tables are read.
+    bool has_skipped = false;                                    ///< True if the present portion has skipped a table.
+  };
   void Restart(Start start);
   uint32_t NextPortionRows();
   void Refill(const Start& start);
@@ -67,18 +77,17 @@ class RocksIterator final : public EngineIterator {
   void Take(rocksdb::Iterator& rows, const Start& start, bool is_positioned);
   void Position(rocksdb::Iterator& rows, const Start& start);
   void AddEmptySpan(const rocksdb::Iterator& rows, const Start& start);
-  std::unique_ptr<rocksdb::Iterator> Make(rocksdb::ReadOptions read) const;
+  std::unique_ptr<rocksdb::Iterator> Make(rocksdb::ReadOptions read);
   Bytes LastKey() const { return Bytes(KeyOf(rows_.back())); }
   ByteView KeyOf(const Row& row) const { return ByteView(buffer_).substr(row.offset, row.key_bytes); }
 
   RocksCore& core_;
   KeyRange range_;
-  rocksdb::Slice lower_;
-  rocksdb::Slice upper_;
+  rocksdb::Range bounds_;  ///< Points into `range_`.
   const rocksdb::Snapshot* snapshot_;
-  bool own_snapshot_;
   bool fills_cache_ = true;
   bool seeks_by_prefix_ = false;
+  TableFilter filter_;
   std::unique_ptr<rocksdb::Iterator> source_;
   bool looks_ahead_ = true;  ///< The last portion ended with a step behind its last row.
   bool was_slow_ = false;    ///< Buggify has delayed a portion.

@@ -16,6 +16,7 @@
 #include "storage/rocks/rocks_engine_impl.h"
 #include "storage/rocks/rocks_import.h"
 #include "storage/rocks/rocks_options.h"
+#include "storage/rocks/table_summary.h"
 #include "storage/rocks/tree_memtable.h"
 #include "storage/wal/wal_check.h"
 #include "storage/wal/wal_order_env.h"
@@ -111,6 +112,9 @@ Status OpenDb(RocksCore& core, bool created) {
     families.back().options.memtable_factory = NewTreeMemTableFactory();
     families.back().options.compaction_filter_factory = core.purge_filters;
     families.back().options.periodic_compaction_seconds = 0;  // With a filter, RocksDB would rewrite all every month.
+    if (HasLargeValues(family) || family == ColumnFamily::kWrite) {
+      families.back().options.table_properties_collector_factories.push_back(NewTableSummaries(family));
+    }
   }
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;
