@@ -11,10 +11,10 @@
 #include "runtime/fiber/domain.h"
 #include "runtime/log.h"
 #include "runtime/process.h"
-#include "storage/rocks/blob_files.h"
 #include "storage/rocks/rocks_compat.h"
 #include "storage/rocks/rocks_engine_impl.h"
 #include "storage/rocks/table_moves.h"
+#include "storage/rocks/table_summary.h"
 
 namespace orrery {
 namespace {

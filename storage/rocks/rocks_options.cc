@@ -11,7 +11,6 @@
 #include <algorithm>
 
 #include "storage/engine.h"
-#include "storage/rocks/blob_files.h"
 #include "storage/rocks/rocks_compat.h"
 
 namespace orrery {
@@ -106,7 +105,6 @@ void KeepLargeValuesApart(const EngineOptions& options, const std::shared_ptr<ro
   family.blob_garbage_collection_age_cutoff = kCollectedShare;
   family.blob_garbage_collection_force_threshold = kGarbageShareMax;
   family.blob_cache = cache;
-  family.table_properties_collector_factories.push_back(NewBlobBytesNotes());
 }
 
 }  // namespace
