@@ -29,8 +29,13 @@ bool LiesAhead(const WalkPosition& from, ByteView key) {
 
 class CheckedIterator final : public EngineIterator {
  public:
-  CheckedIterator(std::unique_ptr<EngineIterator> rows, KeyRange range, ReadCheck check, bool may_skip_rows)
-      : rows_(std::move(rows)), range_(std::move(range)), check_(std::move(check)), may_skip_rows_(may_skip_rows) {}
+  CheckedIterator(std::unique_ptr<EngineIterator> rows, KeyRange range, ReadCheck check, bool may_skip_rows,
+                  uint64_t after)
+      : rows_(std::move(rows)),
+        range_(std::move(range)),
+        check_(std::move(check)),
+        may_skip_rows_(may_skip_rows),
+        after_(after) {}
 
   void SeekToFirst() override {
     rows_->SeekToFirst();
@@ -74,9 +79,9 @@ class CheckedIterator final : public EngineIterator {
  private:
   void Moved(const WalkPosition& from) const {
     if (rows_->Valid()) {
-      check_.OnMove(range_, from, ReadCheck::Row{rows_->key(), rows_->value()}, may_skip_rows_);
+      check_.OnMove(range_, from, ReadCheck::Row{rows_->key(), rows_->value()}, may_skip_rows_, after_);
     } else if (rows_->status().ok()) {
-      check_.OnMove(range_, from, std::nullopt, may_skip_rows_);
+      check_.OnMove(range_, from, std::nullopt, may_skip_rows_, after_);
     }
   }
 
@@ -84,6 +89,7 @@ class CheckedIterator final : public EngineIterator {
   const KeyRange range_;
   const ReadCheck check_;
   const bool may_skip_rows_;
+  const uint64_t after_;
   Bytes from_;  ///< A copy, because the key may be a view that dies with the move.
 };
 
@@ -114,6 +120,11 @@ class CheckedSnapshot final : public EngineSnapshot {
   void Confine(const std::shared_ptr<const void>& owner, ByteView begin, ByteView end) override {
     snapshot_->Confine(owner, begin, end);
   }
+  std::unique_ptr<EngineIterator> NewRecentScan(const KeyRange& range, uint64_t after) override {
+    return CheckIterator(snapshot_->NewRecentScan(range, after), range, check_, false, after);
+  }
+  /// Any rough description is legal.
+  Result<SampledRange> Sample(const KeyRange& range) override { return snapshot_->Sample(range); }
   Result<std::optional<EngineVersion>> GetNewest(ByteView row_key) override {
     Result<std::optional<EngineVersion>> newest = snapshot_->GetNewest(row_key);
     if (newest.ok()) check_.OnNewest(row_key, *newest);
@@ -172,8 +183,9 @@ void ReadCheck::OnNewest(ByteView row_key, const std::optional<EngineVersion>& n
   OnMove(versions, {}, Row{key, newest->value}, false);
 }
 
-void ReadCheck::OnMove(const KeyRange& range, WalkPosition from, const std::optional<Row>& to,
-                       bool may_skip_rows) const {
+void ReadCheck::OnMove(const KeyRange& range, WalkPosition from, const std::optional<Row>& to, bool may_skip_rows,
+                       uint64_t after) const {
+  const auto is_promised = [after](ByteView key) { return after == 0 || TimestampOfVersion(key) > after; };
   from = ClampToRange(range, from);
   const char* const read = from.forward ? "a forward scan" : "a backward scan";
   if (to && !(RangeHolds(range, to->key) && LiesAhead(from, to->key))) {
@@ -186,9 +198,9 @@ void ReadCheck::OnMove(const KeyRange& range, WalkPosition from, const std::opti
     if (passed == nullptr || !RangeHolds(range, passed->first)) break;
     from = {.forward = from.forward, .key = passed->first, .includes_key = false};
     if (to && !LiesAhead(from, to->key)) break;
-    Compare(read, range.family, passed->first, std::nullopt);
+    if (is_promised(passed->first)) Compare(read, range.family, passed->first, std::nullopt);
   }
-  if (to) Compare(read, range.family, to->key, to->value);
+  if (to && is_promised(to->key)) Compare(read, range.family, to->key, to->value);
 }
 
 Status ReadCheck::ScanNow(EngineReader& reader, const KeyRange& range,
@@ -208,8 +220,8 @@ Status ReadCheck::ScanNow(EngineReader& reader, const KeyRange& range,
 }
 
 std::unique_ptr<EngineIterator> CheckIterator(std::unique_ptr<EngineIterator> rows, const KeyRange& range,
-                                              const ReadCheck& check, bool may_skip_rows) {
-  return std::make_unique<CheckedIterator>(std::move(rows), range, check, may_skip_rows);
+                                              const ReadCheck& check, bool may_skip_rows, uint64_t after) {
+  return std::make_unique<CheckedIterator>(std::move(rows), range, check, may_skip_rows, after);
 }
 
 std::unique_ptr<EngineSnapshot> CheckSnapshot(std::unique_ptr<EngineSnapshot> snapshot, const ReadCheck& check) {

@@ -36,9 +36,10 @@ class ReadCheck {
     ByteView key;
     ByteView value;
   };
-  /// A walk through `range` has moved on `from` a position to a row, or without one to its end.
-  void OnMove(const KeyRange& range, WrittenRows::Position from, const std::optional<Row>& to,
-              bool may_skip_rows) const;
+  /// A walk through `range` has moved on `from` a position to a row, or without one to its end. Unless `after` is 0,
+  /// only the versions above that timestamp are checked, as for EngineSnapshot::NewRecentScan.
+  void OnMove(const KeyRange& range, WrittenRows::Position from, const std::optional<Row>& to, bool may_skip_rows,
+              uint64_t after = 0) const;
 
   /// Calls the same method of `reader`, and checks the rows that pass.
   Status ScanNow(EngineReader& reader, const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) const;
@@ -55,7 +56,7 @@ class ReadCheck {
 
 /// `rows`, which walks `range`, with each of its moves checked.
 std::unique_ptr<EngineIterator> CheckIterator(std::unique_ptr<EngineIterator> rows, const KeyRange& range,
-                                              const ReadCheck& check, bool may_skip_rows = false);
+                                              const ReadCheck& check, bool may_skip_rows = false, uint64_t after = 0);
 /// `snapshot`, with each of its reads checked.
 std::unique_ptr<EngineSnapshot> CheckSnapshot(std::unique_ptr<EngineSnapshot> snapshot, const ReadCheck& check);
 

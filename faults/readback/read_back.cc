@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "faults/readback/checked_engine.h"
@@ -17,6 +18,7 @@
 #include "sim/machine_keys.h"
 #include "sim/world.h"
 #include "storage/blocking_reader.h"
+#include "storage/cache/version_keys.h"
 #include "storage/recovery_mark.h"
 #include "storage/store_ident.h"
 
@@ -92,7 +94,8 @@ class EngineAuditor {
     next_audit_weight_ = rows_->written_weight() + rows_->weight();
     ++audits_;
     const ReadCheck check(rows_->Present(), log_rows, report_, deferred_rows);
-    ReadRows(engine, [&](EngineReader& stored) {
+    ReadRows(engine, [&](BlockingReader& stored) {
+      AuditRecentScans(stored, check);
       for (int family = 0; family < kColumnFamilyCount; ++family) {
         AuditFamily(stored, static_cast<ColumnFamily>(family), check);
       }
@@ -120,6 +123,23 @@ class EngineAuditor {
     }
   }
 
+  /// Scans from just before the timestamps of a version that exists and of one that was deleted.
+  void AuditRecentScans(BlockingReader& stored, const ReadCheck& check) {
+    const KeyRange all{ColumnFamily::kWrite, {}, {}};
+    const auto scan_for = [&](ByteView version) {
+      const uint64_t after = std::max<uint64_t>(TimestampOfVersion(version), 2) - 1;
+      const std::unique_ptr<EngineIterator> walk =
+          CheckIterator(stored.NewRecentScan(all, after), all, check, false, after);
+      for (walk->SeekToFirst(); walk->Valid();) walk->Next();
+      NoteOutcome(walk->status());
+    };
+    const WrittenRows::Table& written = rows_->table(all.family);
+    if (!written.empty()) scan_for(std::next(written.begin(), static_cast<ptrdiff_t>(audits_ % written.size()))->first);
+    const auto& deleted = rows_->deleted();
+    const auto last = std::ranges::find(deleted.rbegin(), deleted.rend(), all.family, &WrittenRows::Key::first);
+    if (last != deleted.rend()) scan_for(last->second);
+  }
+
   /// `orrery recover` rebuilds the replicas in several steps, and no store opens the directory meanwhile.
   bool IsBeingRecovered() const {
     const std::optional<StoreIdent> ident = StoredIdentOf(world_, node_);
@@ -143,7 +163,7 @@ class EngineAuditor {
     });
   }
 
-  void ReadRows(Engine& engine, FunctionRef<void(EngineReader&)> read) {
+  void ReadRows(Engine& engine, FunctionRef<void(BlockingReader&)> read) {
     const std::unique_ptr<EngineSnapshot> snapshot = engine.TakeSnapshot();
     ReadFreely([&] {
       const RocksScope scope(runtime_.rocks);
