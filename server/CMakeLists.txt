@@ -43,7 +43,7 @@ orrery_library(orrery_server
     store/addresses/address_check.cc store/addresses/address_service.cc store/addresses/address_verdicts.cc
     store/addresses/address_watch.cc store/addresses/dialer.cc store/addresses/join_greeter.cc
     etcd/etcd_member.cc etcd/etcd_service.cc etcd/etcd_watch_service.cc
-    feed/watch_events.cc feed/watch_service.cc store/feed/feed_service.cc store/feed/lock_pusher.cc
+    feed/watch_events.cc feed/watch_service.cc store/feed/backlog_index.cc store/feed/feed_service.cc store/feed/lock_pusher.cc
     store/feed/quiet_confirmation.cc
     store/raw/raw_keys.cc store/raw/raw_ranges.cc store/raw/raw_reader.cc store/raw/raw_service.cc
     store/raw/read_budget.cc store/traffic/traffic.cc
@@ -70,5 +70,5 @@ orrery_test(orrery_store_parts_test
   SOURCES store/raw/read_budget_test.cc store/region_weight_test.cc store/traffic/key_limits_test.cc
     store/traffic/space_saving_test.cc store/links/link_table_test.cc store/slow_verdict_test.cc
     store/access/policy_keeper_test.cc store/addresses/address_verdicts_test.cc health/address_problems_test.cc
-    health/diagnosis_test.cc store/addresses/dialer_test.cc tikv/tikv_keys_test.cc
+    health/diagnosis_test.cc store/addresses/dialer_test.cc tikv/tikv_keys_test.cc store/feed/backlog_index_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_server orrery_sim orrery_storage_testing)

@@ -15,12 +15,12 @@ constexpr TunableSize kSeedStepsMax("size.txn.change_index.seed_steps", 16384);
 constexpr TunableSize kFindStepsMax("size.txn.change_index.find_steps", 4096);
 constexpr TunableSize kHintsMax("size.txn.change_index.hints", size_t{1} << 20);
 
+}  // namespace
+
 size_t BytesOfHint(const ChangeHint& hint) {
   constexpr size_t kNodeBytes = 80;
   return kNodeBytes + hint.row_key.size();
 }
-
-}  // namespace
 
 ChangeIndex::Visit::Visit(ChangeIndex& index, ByteView first, ByteView last) : index_(&index) {
   ++index.visits_;
@@ -124,7 +124,7 @@ Status ChangeIndex::Seed(Leadership& leadership) {
   const uint64_t generation = generation_;
   const RegionSnapshot snapshot = leadership.Snapshot();
   Bytes next = unseeded_.end;
-  const std::unique_ptr<EngineIterator> row = snapshot.Scan(ColumnFamily::kWrite, unseeded_.begin, unseeded_.end);
+  const std::unique_ptr<EngineIterator> row = snapshot.ScanRecent(unseeded_.begin, unseeded_.end, floor_.value());
   row->BypassCache();
   Bytes key;
   size_t steps = 0;
@@ -153,10 +153,14 @@ bool ChangeIndex::Covers(const ChangeArea& area) const {
 
 std::vector<ChangeHint> ChangeIndex::Find(ChangeArea& area) const {
   ORRERY_ASSERT(Covers(area));
+  return FindHints(hints_, area);
+}
+
+std::vector<ChangeHint> FindHints(const std::set<ChangeHint>& hints, ChangeArea& area) {
   std::vector<ChangeHint> found;
-  auto hint = hints_.lower_bound({area.from.Next(), area.keys.begin});
+  auto hint = hints.lower_bound({area.from.Next(), area.keys.begin});
   const auto first = hint;
-  for (size_t steps = 0; hint != hints_.end() && hint->commit <= area.to; ++steps) {
+  for (size_t steps = 0; hint != hints.end() && hint->commit <= area.to; ++steps) {
     const bool is_exhausted = kFindStepsMax.ReachedBy(steps);
     if (is_exhausted && hint->commit != first->commit) {
       area.to = hint->commit.Previous();
@@ -164,8 +168,7 @@ std::vector<ChangeHint> ChangeIndex::Find(ChangeArea& area) const {
       break;
     }
     if (!area.keys.Contains(hint->row_key)) {
-      hint =
-          hints_.lower_bound({hint->row_key < area.keys.begin ? hint->commit : hint->commit.Next(), area.keys.begin});
+      hint = hints.lower_bound({hint->row_key < area.keys.begin ? hint->commit : hint->commit.Next(), area.keys.begin});
     } else if (is_exhausted && !found.empty()) {
       area.to = hint->commit;
       area.keys.end = hint->row_key;

@@ -23,6 +23,12 @@ struct ChangeBudget {
   uint64_t activity = 0;  ///< Grows with each write to keys that a feed follows, and when an index starts or stops.
 };
 
+/// The memory that `hint` takes in a set.
+size_t BytesOfHint(const ChangeHint& hint);
+/// Returns those of `hints` that lie in `area`, in ascending order. Does bounded work, and narrows `area` to the part
+/// that it has covered, as ReadChanges does. Does not suspend.
+std::vector<ChangeHint> FindHints(const std::set<ChangeHint>& hints, ChangeArea& area);
+
 /// Indexes the recent commits of a region during one leadership, so that change feeds need not scan the region. Entries
 /// are only hints, which readers verify in a snapshot. It is empty until a feed calls Follow. Only Seed suspends.
 class ChangeIndex {
@@ -84,8 +90,7 @@ class ChangeIndex {
 
   /// Whether the index is complete for `area`, so that Find returns a hint for every change in it.
   bool Covers(const ChangeArea& area) const;
-  /// Returns the hints in `area`, in ascending order. Does bounded work, and narrows `area` to the part that it has
-  /// covered, as ReadChanges does. Requires: Covers(area).
+  /// Calls FindHints with the index. Requires: Covers(area).
   std::vector<ChangeHint> Find(ChangeArea& area) const;
   void ForgetUpTo(Timestamp commit);
   /// Frees the index, and returns its bytes to the budget. A Seed under way ends without effect.

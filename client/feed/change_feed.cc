@@ -202,7 +202,7 @@ bool ChangeFeed::HasActivity(Deadline deadline) {
 
 Status ChangeFeed::BeginRound(Deadline deadline) {
   SetQuietAside();
-  AwaitActivity(deadline);
+  if (keeps_to_ || !is_behind_) AwaitActivity(deadline);
   round_began_ = runtime_.clock.Now();
   if (!keeps_to_) {
     ORRERY_RETURN_IF_ERROR(witness_.Confirm(deadline));
@@ -210,6 +210,9 @@ Status ChangeFeed::BeginRound(Deadline deadline) {
     if (options_.until != Timestamp()) to_ = std::min(to_, options_.until);
     if (to_ <= checkpoint_) return {StatusCode::kInvalidArgument, "the cluster's time is behind the feed's"};
     keeps_to_ = streams_ = !options_.ordered;
+    if (is_behind_) LimitRound();
+    from_ = checkpoint_;
+    released_bytes_ = 0;
   }
   if (quiet_.at() < to_) TakeBack(quiet_.Renew(NewRequest(1), deadline));
   earlier_activity_ = std::exchange(activity_, {});
@@ -226,6 +229,18 @@ Status ChangeFeed::BeginRound(Deadline deadline) {
   return Status::Ok();
 }
 
+/// Aims at half a buffer of events, at the rate of the previous interval, so that little is fetched only to be given
+/// up.
+void ChangeFeed::LimitRound() {
+  const double growth = static_cast<double>(options_.buffer_bytes) / 2 / static_cast<double>(released_bytes_ + 1);
+  const double length = static_cast<double>(checkpoint_.value() - from_.value()) * std::max(growth, 1.0) + 1;
+  is_behind_ = released_bytes_ > 0 && length < static_cast<double>(to_.value() - checkpoint_.value());
+  if (!is_behind_) return;
+  ORRERY_PROBE(runtime_.probes, "client.feed.round_limited");
+  to_ = std::min(to_, Timestamp(checkpoint_.value() + static_cast<uint64_t>(length)));
+  keeps_to_ = true;
+}
+
 feedpb::ChangesRequest ChangeFeed::NewRequest(size_t bytes_max) const {
   feedpb::ChangesRequest request;
   ToProto(options_.scope, *request.mutable_scope());
@@ -233,6 +248,7 @@ feedpb::ChangesRequest ChangeFeed::NewRequest(size_t bytes_max) const {
   request.set_bytes_max(static_cast<uint32_t>(bytes_max));
   request.set_snapshot(in_snapshot_);
   request.set_keys_only(options_.keys_only);
+  request.set_is_behind(is_behind_);
   return request;
 }
 
@@ -381,7 +397,7 @@ void ChangeFeed::Narrow() {
   // One commit timestamp alone may exceed the buffer. Nothing can come before it once it is the next.
   streams_ = middle->commit == checkpoint_.Next();
   to_ = streams_ ? middle->commit : middle->commit.Previous();
-  keeps_to_ = true;
+  keeps_to_ = is_behind_ = true;
   is_round_calm_ = false;
   while (!events_.empty() && events_.back().commit > to_) {
     buffered_bytes_ -= BytesOfEvent(events_.back());
@@ -409,7 +425,10 @@ FeedBatch ChangeFeed::Release() {
     const auto behind = std::ranges::partition_point(events_, is_due);
     batch.events.assign(std::make_move_iterator(events_.begin()), std::make_move_iterator(behind));
     events_.erase(events_.begin(), behind);
-    for (const FeedEvent& event : batch.events) buffered_bytes_ -= BytesOfEvent(event);
+    for (const FeedEvent& event : batch.events) {
+      buffered_bytes_ -= BytesOfEvent(event);
+      released_bytes_ += BytesOfEvent(event);
+    }
   }
   if (checkpoint_ >= to_) keeps_to_ = streams_ = in_snapshot_ = false;
   return batch;

@@ -119,6 +119,7 @@ class ChangeFeed {
   void AwaitActivity(Deadline deadline);
   bool HasActivity(Deadline deadline);
   Status BeginRound(Deadline deadline);
+  void LimitRound();
   Status Fetch(Deadline deadline);
   Status Distribute(std::map<StoreId, Request>& batches, std::vector<Position>& alone, Deadline deadline);
   feedpb::ChangesRequest NewRequest(size_t bytes_max) const;
@@ -148,6 +149,9 @@ class ChangeFeed {
   bool keeps_to_ = false;  ///< If true, new rounds reuse `to_` until the checkpoint has reached it.
   bool streams_ = false;   ///< If true, events are delivered as they arrive, without waiting for the checkpoint.
   bool in_snapshot_ = false;
+  bool is_behind_ = false;     ///< True from an overflow of the buffer until a round aims at the present again.
+  Timestamp from_;             ///< The checkpoint at which `to_` was last chosen.
+  size_t released_bytes_ = 0;  ///< The size of the events that were delivered since `to_` was last chosen.
   std::vector<FeedEvent> events_;
   size_t buffered_bytes_ = 0;
 

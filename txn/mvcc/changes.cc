@@ -86,7 +86,8 @@ class CandidateScan {
       : snapshot_(snapshot), area_(area), with_image_(with_image), floor_(with_image ? area.from.Next() : area.from) {}
 
   Result<std::vector<Candidate>> Run() && {
-    const std::unique_ptr<EngineIterator> row = snapshot_.Scan(ColumnFamily::kWrite, area_.keys.begin, area_.keys.end);
+    const std::unique_ptr<EngineIterator> row =
+        snapshot_.ScanRecent(area_.keys.begin, area_.keys.end, with_image_ ? 0 : area_.from.value());
     size_t steps = 0;
     size_t keys = 0;
     for (row->SeekToFirst(); row->Valid(); row->Next()) {
@@ -195,6 +196,15 @@ Result<std::vector<BlockingLock>> StopAtLocks(const RegionSnapshot& snapshot, Ch
   }
   ORRERY_RETURN_IF_ERROR(row->status());
   return blockers;
+}
+
+Result<std::vector<ChangeHint>> ScanHints(const RegionSnapshot& snapshot, ChangeArea& area) {
+  ORRERY_ASSERT(area.from < area.to);
+  ORRERY_ASSIGN_OR_RETURN(std::vector<Candidate> candidates, CandidateScan(snapshot, area, false).Run());
+  std::vector<ChangeHint> hints;
+  hints.reserve(candidates.size());
+  for (Candidate& candidate : candidates) hints.push_back(std::move(candidate.at));
+  return hints;
 }
 
 Result<std::vector<CommittedChange>> ScanChanges(const RegionSnapshot& snapshot, ChangeArea& area, bool with_image,

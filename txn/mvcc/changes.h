@@ -49,10 +49,14 @@ struct BlockingLock {
 Result<std::vector<BlockingLock>> StopAtLocks(const RegionSnapshot& snapshot, ChangeArea& area, Timestamp overdue,
                                               FunctionRef<Timestamp(const LockRecord&)> passed);
 
+/// Returns a hint for each change in `area`, in key order. Requires: a non-empty area. It leaves one.
+Result<std::vector<ChangeHint>> ScanHints(const RegionSnapshot& snapshot, ChangeArea& area);
+
 // The functions below stop after the change that reaches `bytes_max`. They require a non-empty area, and leave one.
 
-/// Finds the changes by scanning all versions of the keys, and orders them by key, then by commit. With `with_image`,
-/// the changes at from + 1 are replaced by an initial image: a put at that time for each key that exists then.
+/// Finds the changes by scanning the tables with later versions, and orders them by key, then by commit. With
+/// `with_image`, it scans all tables, and the changes at from + 1 are replaced by an initial image: a put at that time
+/// for each key that exists then.
 Result<std::vector<CommittedChange>> ScanChanges(const RegionSnapshot& snapshot, ChangeArea& area, bool with_image,
                                                  size_t bytes_max);
 /// Reads the changes at `hints`, and orders them by commit, then by key. `hints` must be ascending, lie in the area,

@@ -19,6 +19,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/process.h"
 #include "runtime/runtime.h"
+#include "server/store/feed/backlog_index.h"
 #include "server/store/feed/lock_pusher.h"
 #include "server/store/feed/quiet_confirmation.h"
 #include "server/store/region_error.h"
@@ -32,6 +33,7 @@ constexpr size_t kFeedRequestsMax = 256;
 constexpr int kFeedQuestionsMax = 4096;
 constexpr size_t kFeedReadBytesMax = size_t{16} << 20;
 constexpr size_t kChangeIndexBytesMax = size_t{16} << 20;
+constexpr size_t kBacklogIndexBytesMax = size_t{32} << 20;
 constexpr size_t kMemoryPerIndexByte = 32;
 constexpr TunableDuration kFeedRequestTimeoutMax("timeout.server.feed.request", seconds(5), milliseconds(2));
 constexpr TunableDuration kIndexSweepInterval("timeout.server.feed.index_sweep", seconds(10), milliseconds(50));
@@ -242,8 +244,44 @@ class FeedService::Pull {
         if (!led.changes.is_seeded()) return Status::Ok();
         ORRERY_RETURN_IF_ERROR(CheckLeads(led, question));
       }
+      if (request_.is_behind() && !led.changes.Covers(area)) {
+        ORRERY_RETURN_IF_ERROR(IndexBacklog(led, question, area));
+        ORRERY_RETURN_IF_ERROR(CheckLeads(led, question));
+        if (service_.backlogs_->NextGap(BacklogQuestion(led, area), now_)) return Status::Ok();
+      }
     }
     return Read(asked, std::move(area), answer);
+  }
+
+  static BacklogIndex::Question BacklogQuestion(const txn::Led& led, const txn::ChangeArea& area) {
+    const Region& region = led.leadership->region();
+    return {.region = region.id, .term = led.leadership->term(), .version = region.epoch.version, .area = area};
+  }
+
+  /// Scans the next part of the window for `area`, if any is left. It takes the steps of an answer that ends at the
+  /// request's own timestamp. Requires: CheckLeads.
+  Status IndexBacklog(txn::Led& led, const feedpb::Question& question, const txn::ChangeArea& area) {
+    std::optional<BacklogIndex::Gap> gap = service_.backlogs_->NextGap(BacklogQuestion(led, area), now_);
+    if (!gap) return Status::Ok();
+    txn::ChangeArea& scanned = gap->area;
+    const bool is_free =
+        parts_.leaders.lock_table().AwaitFree(scanned.keys.begin, scanned.keys.end, scanned.to, deadline_);
+    ORRERY_RETURN_IF_ERROR(CheckLeads(led, question));
+    const RegionSnapshot snapshot = led.leadership->Snapshot();
+    if (is_free && snapshot.region().Covers(scanned.keys.begin, scanned.keys.end) &&
+        snapshot.CheckOpen(scanned.keys.begin, scanned.keys.end).ok()) {
+      const auto passed = [this](const txn::LockRecord& lock) { return service_.pusher_->Passed(lock); };
+      ORRERY_RETURN_IF_ERROR(txn::StopAtLocks(snapshot, scanned, Timestamp(), passed).status());
+    } else {
+      scanned.to = scanned.from;
+    }
+    std::vector<txn::ChangeHint> hints;
+    if (scanned.from < scanned.to) {
+      ++service_.scans_;
+      ORRERY_ASSIGN_OR_RETURN(hints, txn::ScanHints(snapshot, scanned));
+    }
+    service_.backlogs_->Fill(*gap, std::move(hints));
+    return Status::Ok();
   }
 
   /// Takes the snapshot, the marks and the hints without suspending in between. Requires: CheckLeads.
@@ -271,6 +309,12 @@ class FeedService::Pull {
     // Only a member that has confirmed the term is certain to note the next one.
     const bool may_be_quiet = !asked.witnesses.empty() && hints && hints->empty() &&
                               led.changes.BeginQuiet(area.to, parts_.store.changed_regions(), snapshot.region().id);
+    if (!with_image && !hints) {
+      BacklogIndex::Question behind = BacklogQuestion(led, area);
+      hints = service_.backlogs_->Find(behind);
+      if (hints) ORRERY_PROBE(parts_.runtime.probes, "server.feed.backlog_indexed");
+      area = std::move(behind.area);
+    }
     led.changes.ForgetUpTo(std::min(area.from, TimestampBefore(now_, kHintsKept.Get())));
 
     ORRERY_ASSIGN_OR_RETURN(const Timestamp locked_from, StopAtLocks(snapshot, area, answer));
@@ -376,6 +420,7 @@ class FeedService::Pull {
 FeedService::FeedService(Parts parts)
     : parts_(std::move(parts)),
       index_budget_(std::make_shared<txn::ChangeBudget>()),
+      backlogs_(std::make_unique<BacklogIndex>()),
       read_budget_(kFeedReadBytesMax, &parts_.runtime.process.memory()),
       confirmation_(std::make_unique<QuietConfirmation>(parts_.runtime, parts_.store, parts_.rpc)),
       requests_(parts_.runtime.domain, "feed requests", kFeedRequestsMax) {}
@@ -395,8 +440,9 @@ void FeedService::Changes(const CallContext& call, const feedpb::ChangesRequest&
   };
   if (pusher_ == nullptr) pusher_ = std::make_unique<LockPusher>(parts_.runtime, parts_.rpc, parts_.pd, parts_.drivers);
   const size_t limit = parts_.runtime.process.memory().limit();
-  index_budget_->bytes_max =
-      limit == 0 ? kChangeIndexBytesMax : std::min(kChangeIndexBytesMax, limit / kMemoryPerIndexByte);
+  const size_t index_bytes_max = limit == 0 ? SIZE_MAX : limit / kMemoryPerIndexByte;
+  index_budget_->bytes_max = std::min(kChangeIndexBytesMax, index_bytes_max);
+  backlogs_->set_bytes_max(std::min(kBacklogIndexBytesMax, index_bytes_max));
   // Half of the caller's time, so that what is known by then still reaches it.
   const Instant now = parts_.runtime.clock.Now();
   const Instant latest = call.deadline.Earlier(Deadline::After(now, 2 * kFeedRequestTimeoutMax.Get())).at();
@@ -421,7 +467,7 @@ Result<Timestamp> FeedService::TakeTimestamp(Timestamp wanted, Deadline deadline
 void FeedService::SweepIndexes() {
   for (bool is_any_left = true; is_any_left;) {
     parts_.runtime.scheduler.SleepFor(kIndexSweepInterval.Get());
-    is_any_left = false;
+    is_any_left = backlogs_->DropUnused();
     const bool keeps_quiet = std::exchange(is_quiet_followed_, false);
     for (const auto& [region, unused] : parts_.leaders.led()) {
       txn::ChangeIndex& index = parts_.leaders.Find(region).value()->changes;
@@ -440,7 +486,7 @@ void FeedService::WriteMetrics(MetricsText& text) const {
   text.Counter("orrery_feed_scans_total", "Pages of change feeds that were read by a scan instead of the index.");
   text.Add(scans_);
   text.Gauge("orrery_feed_index_bytes", "Memory of the indexes of recent commits.");
-  text.Add(index_budget_->bytes);
+  text.Add(index_budget_->bytes + backlogs_->bytes());
 }
 
 }  // namespace orrery

@@ -19,6 +19,7 @@ class ChangesResponse;
 
 namespace orrery {
 
+class BacklogIndex;
 class LockPusher;
 class MetricsText;
 class PdClient;
@@ -71,6 +72,7 @@ class FeedService {
 
   Parts parts_;
   std::shared_ptr<txn::ChangeBudget> index_budget_;
+  std::unique_ptr<BacklogIndex> backlogs_;
   ReadBudget read_budget_;
   std::unique_ptr<QuietConfirmation> confirmation_;
   std::unique_ptr<LockPusher> pusher_;  ///< Null until the first feed request.
