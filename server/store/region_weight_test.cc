@@ -13,6 +13,38 @@ Bytes Row(const std::string& key) {
   return RowKey(KeyMode::kTransactional, Keyspace(), key);
 }
 
+/// Claims that `copies` tables each hold all rows, with one sample and a shortened key for each row.
+class SampledSnapshot final : public EngineSnapshot {
+ public:
+  SampledSnapshot(Engine& engine, int copies, uint64_t deletions)
+      : engine_(engine), copies_(copies), deletions_(deletions) {}
+
+  Result<std::optional<Bytes>> Get(ColumnFamily family, ByteView key) override { return engine_.Get(family, key); }
+  std::optional<Result<std::optional<Bytes>>> TryGet(ColumnFamily family, ByteView key) override {
+    return Get(family, key);
+  }
+  std::unique_ptr<EngineIterator> NewIterator(const KeyRange& range) override { return engine_.NewIterator(range); }
+  Status ScanNow(const KeyRange& range, FunctionRef<bool(ByteView, ByteView)> visit) override {
+    return engine_.ScanNow(range, visit);
+  }
+  Result<SampledRange> Sample(const KeyRange& range) override {
+    SampledRange sampled{.samples = {}, .rest = NewIterator({range.family, "", "a"})};
+    Bytes after;
+    ORRERY_RETURN_IF_ERROR(ScanNow(range, [&](ByteView key, ByteView value) {
+      const Bytes last(key.substr(0, 9));
+      const RowSample sample{std::exchange(after, last), last, 1, deletions_, key.size() + value.size()};
+      sampled.samples.insert(sampled.samples.end(), static_cast<size_t>(copies_), sample);
+      return true;
+    }));
+    return sampled;
+  }
+
+ private:
+  Engine& engine_;
+  int copies_;
+  uint64_t deletions_;
+};
+
 struct Rows {
   testing::ModelEngine engine;
   WriteBatch batch;
@@ -60,6 +92,23 @@ TEST_CASE("Region weight: so is the last one, and one key alone has no border") 
     for (int i = 100; i < 200; ++i) rows.Put("k" + std::to_string(i), 1, 100);
     CHECK(*rows.Weigh().middle >= Row("k190"));
   }
+}
+
+TEST_CASE("Region weight: samples give a valid border, unless their rows may be overwritten, deleted or too few") {
+  Rows rows;
+  for (int i = 100; i < 200; ++i) rows.Put("k" + std::to_string(i), 1, 100);
+  const uint64_t bytes = rows.Weigh().bytes;
+  const auto weigh = [&](int copies, uint64_t deletions, uint64_t limit) {
+    auto state = std::make_unique<SampledSnapshot>(rows.engine, copies, deletions);
+    return WeighRegion(RegionSnapshot(Region{.id = RegionId(3)}, LogIndex(1), std::move(state)), limit).value();
+  };
+  const RegionWeight sampled = weigh(1, 0, bytes);
+  CHECK(sampled.is_sampled);
+  CHECK(sampled.bytes == bytes);
+  CHECK((sampled.middle == Row("k149") || sampled.middle == Row("k150")));
+  CHECK(!weigh(1, 0, bytes + 1).is_sampled);
+  CHECK(!weigh(1, 1, 0).is_sampled);
+  CHECK(weigh(3, 0, 2 * bytes).bytes == bytes);
 }
 
 }  // namespace

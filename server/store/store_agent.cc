@@ -524,8 +524,9 @@ void StoreAgent::Split(RegionId region, std::vector<Bytes> keys, const Oversize&
 std::vector<Bytes> StoreAgent::Halve(RegionId region, const Oversize& size) {
   Peer* peer = parts_.store.Find(region);
   if (peer == nullptr) return {};
-  const Result<RegionWeight> weight = WeighRegion(peer->Snapshot());
+  const Result<RegionWeight> weight = WeighRegion(peer->Snapshot(), size.limit);
   if (!weight.ok()) return {};
+  if (weight->is_sampled) ORRERY_PROBE(parts_.runtime.probes, "server.agent.weighed_by_samples");
   // The engine's estimate counts what has been overwritten, and is far off where a range is small.
   const bool is_smaller = weight->bytes < size.limit;
   if (is_smaller) ORRERY_PROBE(parts_.runtime.probes, "server.agent.smaller_than_estimated");
