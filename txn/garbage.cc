@@ -15,6 +15,7 @@ namespace {
 
 constexpr TunableSize kSearchedRows("size.txn.garbage.searched_rows", 4096);
 constexpr TunableSize kPortionKeys("size.txn.garbage.keys", 256);
+constexpr TunableSize kStepsBeforeOldVersion("size.txn.garbage.steps_before_seek", 16);
 constexpr size_t kPortionRows = 1024;
 
 struct KeyGarbage {
@@ -48,6 +49,33 @@ Result<KeyGarbage> GarbageOf(const RegionSnapshot& snapshot, const GarbageCursor
   garbage.rest->is_hidden &= next.has_value();  // Else the key is looked at once more, for that delete.
   return garbage;
 }
+
+/// Looks up the versions that a walk of RegionSnapshot::ScanRecent may have skipped.
+class OldVersions {
+ public:
+  OldVersions(const RegionSnapshot& snapshot, Timestamp floor) : snapshot_(snapshot), floor_(floor) {}
+
+  /// Whether the key has a version at or below the floor. Each call must be for a later key. Suspends.
+  Result<bool> Exist(ByteView row_key) {
+    if (floor_ == Timestamp()) return false;
+    const Bytes first = VersionKey(row_key, floor_);
+    const bool is_first = rows_ == nullptr;
+    if (is_first) {
+      rows_ = snapshot_.Versions(first, snapshot_.region().end);
+      rows_->BypassCache();
+    }
+    const auto is_before = [&] { return rows_->Valid() && rows_->key() < first; };
+    for (size_t steps = 0; is_before() && !kStepsBeforeOldVersion.ReachedBy(steps); ++steps) rows_->Next();
+    if (is_first || is_before()) rows_->Seek(first);
+    ORRERY_RETURN_IF_ERROR(rows_->status());
+    return rows_->Valid() && rows_->key().starts_with(row_key);
+  }
+
+ private:
+  const RegionSnapshot& snapshot_;
+  const Timestamp floor_;
+  std::unique_ptr<EngineIterator> rows_;  ///< Null before the first lookup.
+};
 
 /// The commit of the put that a read at `at` would see without the records in `gone`; zero if it would see none.
 Result<Timestamp> SeenPut(const RegionSnapshot& snapshot, ByteView row_key, Timestamp at,
@@ -100,9 +128,11 @@ Result<std::vector<OldLock>> FindOldLocks(Leaders& leaders, RegionId region, Tim
 
 /// A key with more than one record up to `removed`, or with one that is no put, has garbage.
 Result<GarbageSearch> FindGarbage(const RegionSnapshot& snapshot, ByteView from, Timestamp removed,
-                                  uint64_t kept_rows_max) {
+                                  uint64_t kept_rows_max, Timestamp floor) {
   GarbageSearch search;
-  const std::unique_ptr<EngineIterator> row = snapshot.Scan(ColumnFamily::kWrite, from, "");
+  floor = std::min(floor, removed);
+  OldVersions old_versions(snapshot, floor);
+  const std::unique_ptr<EngineIterator> row = snapshot.ScanRecent(from, "", floor.value());
   row->BypassCache();
   Bytes key;
   size_t old_records = 0;
@@ -124,8 +154,16 @@ Result<GarbageSearch> FindGarbage(const RegionSnapshot& snapshot, ByteView from,
       search.newest = std::max(search.newest, parts.at);
       continue;
     }
+    if (parts.at <= floor) {
+      ++search.kept_rows;
+      continue;
+    }
     ORRERY_ASSIGN_OR_RETURN(const CommitRecord record, DecodeCommit(row->value()));
-    const bool is_kept = ++old_records == 1 && record.kind == CommitKind::kPut;
+    bool is_kept = ++old_records == 1 && record.kind == CommitKind::kPut;
+    if (is_kept) {
+      ORRERY_ASSIGN_OR_RETURN(const bool hides_one, old_versions.Exist(key));
+      is_kept = !hides_one;  // The put is counted in place of the version that it hides.
+    }
     ++(is_kept ? search.kept_rows : search.garbage_rows);
     if (is_kept) continue;
     if (search.row_keys.empty() || search.row_keys.back() != key) search.row_keys.push_back(key);

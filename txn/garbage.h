@@ -31,9 +31,10 @@ struct GarbageSearch {
   Timestamp newest;         ///< Of those.
 };
 /// Reads a portion of the versions from `from` on, and begins no further key once it has kept `kept_rows_max`, which is
-/// positive. Errors of the engine.
+/// positive. It skips the tables without versions above `floor`. Errors of the engine. Requires: no key would have
+/// garbage if it had only its versions up to `floor`.
 Result<GarbageSearch> FindGarbage(const RegionSnapshot& snapshot, ByteView from, Timestamp removed,
-                                  uint64_t kept_rows_max);
+                                  uint64_t kept_rows_max, Timestamp floor = {});
 
 /// From now on records up to `removed` may be missing. Requires: no lock of a transaction that began at or before it is
 /// left in any region.

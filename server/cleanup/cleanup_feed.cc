@@ -10,6 +10,7 @@ namespace {
 
 /// Release 0.3.0 stores the outline of its notes of versions under the same name, and with the same meaning.
 constexpr ByteView kVersionsName = "versions";
+constexpr ByteView kFloorName = "floor:";
 /// A long value counts as a version for each so many bytes.
 constexpr size_t kValueBytesPerVersion = 1024;
 
@@ -42,6 +43,20 @@ StoredOutlines FindOutlines(const std::optional<Bytes>& summary, ByteView name) 
   return {.due = {KeySpan()}, .remembered = {}};
 }
 
+/// Returns none if an earlier release has written `summary`.
+std::vector<VersionCounts::Floor> FindFloors(const std::optional<Bytes>& summary) {
+  std::vector<VersionCounts::Floor> floors;
+  for (Decoder in(summary ? ByteView(*summary) : ByteView()); !in.AtEnd();) {
+    const ByteView name = in.LengthPrefixed();
+    const StoredOutlines outlines{.due = DecodeOutline(in), .remembered = DecodeOutline(in)};
+    if (!in.ok()) return {};
+    if (!name.starts_with(kFloorName)) continue;
+    const Timestamp at(Decoder(name.substr(kFloorName.size())).Fixed64());
+    for (const KeySpan& keys : outlines.due) floors.push_back({.keys = keys, .at = at});
+  }
+  return floors;
+}
+
 void RestoreNotes(const CleanupTask& task, DueRanges& notes, const std::vector<KeySpan>& spans, uint64_t slot_ms) {
   for (const KeySpan& stored : spans) {
     const std::optional<KeySpan> span = task.ScopeIn(stored.begin, stored.end);
@@ -60,8 +75,7 @@ CleanupFeed::CleanupFeed(Engine& engine, std::vector<CleanupTask*> tasks, Versio
     RestoreNotes(*task, task->due(), stored.due, DueRanges::kUnread);
     if (DueRanges* const notes = task->remembered()) RestoreNotes(*task, *notes, stored.remembered, DueRanges::kNever);
   }
-  const StoredOutlines counted = FindOutlines(summary, kVersionsName);
-  for (const KeySpan& span : counted.due) versions_.Forget(span.begin, span.end);
+  versions_.Restore(FindOutlines(summary, kVersionsName).due, FindFloors(summary));
 }
 
 void CleanupFeed::OnWrite(const WriteBatch& batch) {
@@ -109,6 +123,15 @@ std::optional<Bytes> CleanupFeed::TakeSummary() {
   out.LengthPrefixed(kVersionsName);
   EncodeOutline(versions_.outline(), out);
   EncodeOutline(SpanSet(), out);
+  for (const VersionCounts::Floor& floor : versions_.Floors()) {
+    Bytes name(kFloorName);
+    Encoder(name).Fixed64(floor.at.value());
+    SpanSet keys;
+    keys.Add(floor.keys);
+    out.LengthPrefixed(name);
+    EncodeOutline(keys, out);
+    EncodeOutline(SpanSet(), out);
+  }
   return summary;
 }
 

@@ -14,7 +14,8 @@ namespace orrery {
 ///   summary := { name:length-prefixed due:outline remembered:outline }
 ///   outline := count:varint { begin:length-prefixed end:length-prefixed }
 ///
-/// A task that the summary does not name has to read all of its rows once. Nothing suspends.
+/// A task that the summary does not name has to read all of its rows once. Each of VersionCounts::Floors has an entry
+/// whose name is "floor:" and the timestamp (u64), and whose `due` is its keys. Nothing suspends.
 class CleanupFeed final : private RowObserver {
  public:
   /// The arguments outlive it. Requires: nobody writes rows of regions after its destruction.

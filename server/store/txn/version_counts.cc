@@ -1,6 +1,7 @@
 #include "server/store/txn/version_counts.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "runtime/base/tunable_size.h"
 
@@ -18,6 +19,8 @@ constexpr size_t kBucketsMax = 32;
 constexpr uint64_t kVersionCountMax = uint64_t{1} << 40;
 constexpr TunableSize kCountedSpansMax("size.server.garbage.outline_spans", 64);
 constexpr size_t kCountedKeyBytes = 64;
+/// A search with more credit reads all rows in one walk, instead of looking up the old versions of each written key.
+constexpr uint64_t kSparseCreditMax = 4096 * kRowsPerVersion;
 
 uint64_t CappedSum(uint64_t a, uint64_t b) {
   return std::min(a + b, kVersionCountMax);
@@ -26,6 +29,7 @@ uint64_t CappedSum(uint64_t a, uint64_t b) {
 }  // namespace
 
 void RangeVersions::Count(Timestamp at, uint64_t count, Duration retention) {
+  LowerFloor(at == Timestamp() ? at : at.Previous());
   const auto slot_ms = static_cast<uint64_t>(retention / milliseconds(kBucketsPerRetention)) + 1;
   const uint64_t slot = PhysicalMs(at) / slot_ms;
   auto bucket = std::ranges::lower_bound(young_, slot, {}, &Bucket::slot);
@@ -40,6 +44,20 @@ void RangeVersions::Count(Timestamp at, uint64_t count, Duration retention) {
   }
 }
 
+void RangeVersions::LowerFloor(Timestamp floor) {
+  floor_ = std::min(floor_, floor);
+  if (search_) search_->floor = std::min(search_->floor, floor);
+}
+
+void RangeVersions::Forget(Timestamp floor) {
+  is_unknown_ = true;
+  LowerFloor(floor);
+}
+
+void RangeVersions::RaiseFloor(Timestamp removable) {
+  if (is_clean()) floor_ = std::max(floor_, removable);
+}
+
 void RangeVersions::FallDue(Instant since, uint64_t credit) {
   due_since_ = std::min(due_since_.value_or(since), since);
   credit_ = CappedSum(credit_, credit);
@@ -47,6 +65,7 @@ void RangeVersions::FallDue(Instant since, uint64_t credit) {
 
 void RangeVersions::Inherit(const RangeVersions& other, Duration retention) {
   for (const Bucket& bucket : other.young_) Count(bucket.newest, bucket.count, retention);
+  LowerFloor(other.floor_);
   is_unknown_ |= other.is_unknown_ || (other.search_ && other.search_->recounts);
   credit_ = CappedSum(credit_, other.credit_);
   if (other.due_since_) FallDue(*other.due_since_, 0);
@@ -60,6 +79,8 @@ void RangeVersions::OnRemovable(Timestamp removable, Instant now) {
   if (search_ && search_->position.empty()) due_since_.reset();  // It has read nothing yet, so it will meet them.
   if (!is_unknown_ && (search_ || !due_since_)) return;
   search_ = Search{.since = due_since_.value_or(now), .recounts = std::exchange(is_unknown_, false)};
+  search_->is_sparse = credit_ <= kSparseCreditMax;
+  search_->floor = removable;
   due_since_.reset();
 }
 
@@ -78,6 +99,7 @@ void RangeVersions::OnSearched(Bytes position, uint64_t kept_rows) {
   search_->position = std::move(position);
   if (!search_->position.empty()) return;
   rows_ = search_->rows;
+  floor_ = std::max(floor_, search_->floor);
   search_.reset();
   if (!due_since_) credit_ = 0;
 }
@@ -114,6 +136,7 @@ void VersionCounts::Count(ByteView key, Timestamp at, uint64_t count) {
   if (count == 0 || !key.starts_with(kFirstCountedKey)) return;
   const auto range = std::prev(ranges_.upper_bound(key));
   if (range->second.is_clean()) AddToOutline(range);
+  outline_changed_ |= at <= range->second.floor();
   range->second.Count(at, count, retention_);
 }
 
@@ -123,7 +146,52 @@ void VersionCounts::Forget(const Bytes& begin, const Bytes& end) {
   const auto behind = ranges_.lower_bound(keys->end);
   for (auto range = std::prev(ranges_.upper_bound(keys->begin)); range != behind; ++range) {
     AddToOutline(range);
+    outline_changed_ |= range->second.floor() != Timestamp();
     range->second.Forget();
+  }
+}
+
+void VersionCounts::RaiseFloors(Timestamp removable) {
+  for (auto& [begin, versions] : ranges_) versions.RaiseFloor(removable);
+  // Stored floors may be too low, which only makes the next run read more.
+  if (milliseconds(PhysicalMs(removable)) < milliseconds(PhysicalMs(floors_stored_at_)) + retention_) return;
+  floors_stored_at_ = removable;
+  outline_changed_ |= !outline_.spans().empty();
+}
+
+std::vector<VersionCounts::Floor> VersionCounts::Floors() const {
+  const auto step_before = [](Ranges::const_iterator range) {
+    const uint64_t a = range->second.floor().value();
+    const uint64_t b = std::prev(range)->second.floor().value();
+    return a > b ? a - b : b - a;
+  };
+  // Neighbours are joined unless the step between their floors is among the largest.
+  std::vector<uint64_t> steps;
+  for (auto range = std::next(ranges_.begin()); range != ranges_.end(); ++range) steps.push_back(step_before(range));
+  std::ranges::sort(steps, std::greater());
+  const size_t spans_max = kCountedSpansMax.Get();
+  const uint64_t joined_step_max = steps.size() < spans_max ? 0 : steps[spans_max - 1];
+  std::vector<Floor> floors;
+  for (auto range = ranges_.begin(); range != ranges_.end(); ++range) {
+    const Floor own{ShortenedSpan(range->first, EndOf(range), kCountedKeyBytes), range->second.floor()};
+    if (floors.empty() || step_before(range) > joined_step_max) floors.push_back(own);
+    floors.back().keys.end = own.keys.end;
+    floors.back().at = std::min(floors.back().at, own.at);
+  }
+  return floors;
+}
+
+void VersionCounts::Restore(const std::vector<KeySpan>& outline, const std::vector<Floor>& floors) {
+  for (auto range = ranges_.begin(); range != ranges_.end(); ++range) {
+    const auto overlaps = [&](const KeySpan& keys) { return keys.Overlaps(range->first, EndOf(range)); };
+    std::optional<Timestamp> least;
+    for (const Floor& floor : floors) {
+      if (overlaps(floor.keys)) least = std::min(least.value_or(floor.at), floor.at);
+    }
+    range->second = RangeVersions(least.value_or(Timestamp()));
+    if (std::ranges::none_of(outline, overlaps)) continue;
+    AddToOutline(range);
+    range->second.Forget(range->second.floor());
   }
 }
 
@@ -135,9 +203,11 @@ RangeVersions* VersionCounts::Find(const KeySpan& keys) {
 /// Nobody knows in which part of a range its versions lie, so each part gets them all.
 RangeVersions VersionCounts::TakeFor(const KeySpan& keys) {
   if (RangeVersions* const same = Find(keys)) return std::move(*same);
-  RangeVersions versions;
+  RangeVersions versions(Timestamp(UINT64_MAX));
   const auto behind = ranges_.lower_bound(keys.end);
   for (auto range = std::prev(ranges_.upper_bound(keys.begin)); range != behind; ++range) {
+    // No stored floor may stay above that of its range, because Count would not report versions between the two.
+    outline_changed_ |= range->second.floor() != std::prev(behind)->second.floor();
     versions.Inherit(range->second, retention_);
   }
   return versions;
@@ -148,7 +218,9 @@ void VersionCounts::Align(std::vector<KeySpan> replicas, bool all) {
   Ranges aligned;
   Bytes covered(kFirstCountedKey);
   const auto add_gap = [&](ByteView end) {
-    if (covered < end) aligned.try_emplace(covered, all ? RangeVersions() : TakeFor({covered, Bytes(end)}));
+    if (covered >= end) return;
+    const RangeVersions gap = TakeFor({covered, Bytes(end)});
+    aligned.try_emplace(covered, all ? RangeVersions(gap.floor()) : gap);
   };
   for (const KeySpan& keys : replicas) {
     if (keys.begin < covered) continue;  // While a snapshot is installed, one of the two is about to go.

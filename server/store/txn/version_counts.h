@@ -16,10 +16,14 @@ namespace orrery {
 /// a search reaches the end once a tenth of the rows have been written. Nothing suspends.
 class RangeVersions {
  public:
+  explicit RangeVersions(Timestamp floor = {}) : floor_(floor) {}
+
   /// Records `count` new versions with timestamps up to `at`. Those within an eighth of `retention` fall due together.
   void Count(Timestamp at, uint64_t count, Duration retention);
-  /// Marks the range's contents as unknown. The next search reads all of it, and counts its versions again.
-  void Forget() { is_unknown_ = true; }
+  /// Marks the versions above `floor` as unknown. The next search reads all of them, and counts them again.
+  void Forget(Timestamp floor = {});
+  /// Raises floor() to `removable` if the range is clean.
+  void RaiseFloor(Timestamp removable);
   /// Adds the counts and the unfinished work of `other`, whose range overlaps this one. Its search starts over.
   void Inherit(const RangeVersions& other, Duration retention);
 
@@ -34,9 +38,14 @@ class RangeVersions {
   const Bytes& position() const { return search_->position; }
   /// Returns whether the search must also count the versions that are not removable yet. Requires: is_searching().
   bool recounts() const { return search_->recounts; }
+  /// Returns the floor for txn::FindGarbage. It is zero if so much was written that reading all rows is cheaper.
+  /// Requires: is_searching().
+  Timestamp SearchFloor() const { return search_->is_sparse ? floor_ : Timestamp(); }
   /// Records that the search read `kept_rows` live rows and left no garbage before `position`. An empty one ends it.
   void OnSearched(Bytes position, uint64_t kept_rows);
 
+  /// Returns a timestamp such that no key would have garbage if it had only its versions up to then.
+  Timestamp floor() const { return floor_; }
   /// Returns the number of counted versions that are not removable yet.
   uint64_t young() const;
   /// Returns whether no search is due or under way, so that only the versions in young() can become garbage.
@@ -57,12 +66,16 @@ class RangeVersions {
   struct Search {
     Instant since;  ///< When the versions that caused the search became removable.
     bool recounts = false;
+    bool is_sparse = false;
+    Timestamp floor = {};  ///< The range's floor once the search has ended.
     Bytes position = {};
     uint64_t rows = 0;
   };
 
   void FallDue(Instant since, uint64_t credit);
+  void LowerFloor(Timestamp floor);
 
+  Timestamp floor_;
   std::vector<Bucket> young_;  ///< The counts of the versions that are not removable yet, sorted by time slot.
   bool is_unknown_ = false;
   /// When versions first became removable that no search covers yet; nullopt if there are none.
@@ -76,6 +89,12 @@ class RangeVersions {
 /// for each gap between replicas. A count may be too high, but is never too low. Keys are row keys. Nothing suspends.
 class VersionCounts {
  public:
+  /// A lower bound on RangeVersions::floor for some keys.
+  struct Floor {
+    KeySpan keys;
+    Timestamp at;
+  };
+
   explicit VersionCounts(Duration retention);
 
   /// Returns the transactional part of [begin, end), or nullopt if there is none. An empty `end` means no upper bound.
@@ -87,6 +106,11 @@ class VersionCounts {
   void Count(ByteView key, Timestamp at, uint64_t count);
   /// Marks the contents of the ranges that overlap [begin, end) as unknown, so that they are searched in full.
   void Forget(const Bytes& begin, const Bytes& end);
+  /// Calls RangeVersions::RaiseFloor on all ranges.
+  void RaiseFloors(Timestamp removable);
+  /// Continues from the outline() and the Floors() of the previous run. Without floors, the ranges that overlap
+  /// `outline` are searched in full. Requires: nothing has been counted yet.
+  void Restore(const std::vector<KeySpan>& outline, const std::vector<Floor>& floors);
   /// Redraws the ranges so that each of `replicas`, which are results of KeysIn, has its own. `all` says that the store
   /// has no rows outside them, so that the gaps between them become clean.
   void Align(std::vector<KeySpan> replicas, bool all);
@@ -95,6 +119,9 @@ class VersionCounts {
 
   /// Returns a few spans with short bounds that cover every range that may hold old versions. Only Align shrinks them.
   const SpanSet& outline() const { return outline_; }
+  /// Returns a few spans with short bounds that together cover all transactional keys. They may overlap.
+  std::vector<Floor> Floors() const;
+  /// Returns whether outline() and Floors() must be stored again.
   bool TakeOutlineChange() { return std::exchange(outline_changed_, false); }
 
   /// The number of rows that searches have read, for the metrics. VersionSweeper updates it.
@@ -113,6 +140,7 @@ class VersionCounts {
   Ranges ranges_;
   SpanSet outline_;
   bool outline_changed_ = false;
+  Timestamp floors_stored_at_;  ///< The removal timestamp at which risen floors were last reported as a change.
 };
 
 }  // namespace orrery

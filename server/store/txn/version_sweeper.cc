@@ -40,6 +40,7 @@ std::map<RegionId, Status> VersionSweeper::SweepRound(Timestamp removable, bool 
     installs |= peer->installing();
   }
   counts_.Align(CountedKeysOf(store_), !installs);
+  counts_.RaiseFloors(removable_);
   // Legal: it only reads.
   if (runtime.probes.Buggify("server.garbage.audit", 0.5)) Audit();
   std::map<RegionId, Status> failures;
@@ -81,7 +82,9 @@ Status VersionSweeper::Sweep(RegionId region, bool is_urgent) {
     const RegionSnapshot state = peer->Snapshot();
     const Bytes from = std::max(versions->position(), state.region().begin);
     const uint64_t rows_max = leads || versions->stuck_at == Timestamp() ? allowance : 1;
-    ORRERY_ASSIGN_OR_RETURN(txn::GarbageSearch found, txn::FindGarbage(state, from, removable_, rows_max));
+    const Timestamp floor = versions->SearchFloor();
+    if (floor != Timestamp() && versions->recounts()) ORRERY_PROBE(runtime.probes, "server.garbage.floor_restored");
+    ORRERY_ASSIGN_OR_RETURN(txn::GarbageSearch found, txn::FindGarbage(state, from, removable_, rows_max, floor));
     counts_.read_rows += found.kept_rows + found.garbage_rows;
     const uint64_t free_rows = std::min(found.kept_rows, found.garbage_rows * kKeptRowsPerGarbageRow);
     rows_left_ -= std::min(rows_left_, found.kept_rows - free_rows);
