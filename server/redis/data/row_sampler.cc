@@ -33,6 +33,11 @@ Result<std::optional<Bytes>> RedisRowSampler::Draw() {
   }
 }
 
+Result<std::optional<Bytes>> RedisRowSampler::Explore() {
+  ORRERY_RETURN_IF_ERROR(Descend(false));
+  return leaf_.empty() ? std::nullopt : std::optional(std::move(leaf_[random_.Below(leaf_.size())]));
+}
+
 Status RedisRowSampler::Descend(bool may_reject) {
   std::vector<Node*> path;
   Node* node = &root_;

@@ -25,6 +25,10 @@ class RedisRowSampler {
   /// The stored key of a row, or the place of a key, which may have expired. nullopt: the range is empty. Draws are
   /// independent, and later ones reuse the trie. Suspends. Errors as of the transaction.
   Result<std::optional<Bytes>> Draw();
+  /// As Draw, but with a single descent, which favours small branches and may find nothing. It refines total().
+  Result<std::optional<Bytes>> Explore();
+  /// The number of units in the range. Unless it was given, it is an estimate from the descents so far.
+  double total() const { return count_ ? static_cast<double>(*count_) : root_.size; }
 
  private:
   struct Node {
@@ -50,7 +54,6 @@ class RedisRowSampler {
   /// Returns the index of a child, and multiplies `chance` by that of choosing it.
   size_t ChooseChild(const Node& node, double& chance);
   Bytes UnitOf(Bytes key) const;
-  double total() const { return count_ ? static_cast<double>(*count_) : root_.size; }
 
   RedisTransaction& transaction_;
   Random& random_;

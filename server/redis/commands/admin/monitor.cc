@@ -1,6 +1,7 @@
 #include "server/redis/commands/admin/monitor.h"
 
 #include <fmt/core.h>
+#include <cmath>
 #include <utility>
 
 #include "runtime/clock.h"
@@ -13,6 +14,7 @@
 #include "server/redis/commands/shared.h"
 #include "server/redis/commands/subcommands.h"
 #include "server/redis/data/key_walk.h"
+#include "server/redis/data/row_sampler.h"
 
 namespace orrery {
 namespace {
@@ -20,6 +22,10 @@ namespace {
 constexpr size_t kSlowWordsMax = 32;
 constexpr size_t kSlowWordBytesMax = 128;
 constexpr uint32_t kCountedPerPage = 1024;
+/// A database is counted exactly up to this number of keys or pages. The rest is estimated with kEstimateDescents.
+constexpr uint64_t kCountedKeysMax = 4096;
+constexpr uint32_t kCountedPagesMax = 32;
+constexpr int kEstimateDescents = 96;
 constexpr Duration kQuickCount = milliseconds(250);
 /// The pause after a slow count, as a multiple of its duration.
 constexpr int kCountPauseFactor = 50;
@@ -48,6 +54,36 @@ void AppendQuotedWord(ByteView word, Bytes& line) {
     if (i % 16 == 0) YieldAfterWork();
   }
   line += '"';
+}
+
+void CountKey(const RedisRecord& record, uint64_t now_ms, RedisMonitor::KeyCounts& counts) {
+  ++counts.keys;
+  if (record.expires_ms == 0) return;
+  ++counts.expiring;
+  counts.ttl_sum_ms += static_cast<double>(record.expires_ms - now_ms);
+}
+
+/// Adds an estimate for the keys of `database` from the place `from` on. Suspends.
+Status EstimateKeys(RedisTransaction& transaction, uint32_t database, const Bytes& from, Random random,
+                    RedisMonitor::KeyCounts& counts) {
+  RedisRange rest{.begin = from, .end = RedisDatabase(database)};
+  ++rest.end.back();
+  ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, transaction.NowMs());
+  RedisRowSampler sampler(transaction, random, rest, RedisRowSampler::Unit::kKey, std::nullopt);
+  RedisMonitor::KeyCounts alive;
+  double drawn = 0;
+  for (int descent = 0; descent < kEstimateDescents; ++descent) {
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> place, sampler.Explore());
+    if (!place) continue;
+    ++drawn;
+    ORRERY_ASSIGN_OR_RETURN(const auto found, RedisKeyWalk(transaction, database, *place).Next(1));
+    if (!found.empty()) CountKey(found.front().record, now_ms, alive);
+  }
+  const double scale = sampler.total() / std::max(drawn, 1.0);
+  counts.keys += static_cast<uint64_t>(std::round(scale * static_cast<double>(alive.keys)));
+  counts.expiring += static_cast<uint64_t>(std::round(scale * static_cast<double>(alive.expiring)));
+  counts.ttl_sum_ms += scale * alive.ttl_sum_ms;
+  return Status::Ok();
 }
 
 /// Removes the arguments of another user's command, unless `limits`, which may be null, let it read what they name.
@@ -134,20 +170,22 @@ uint64_t RedisMonitor::CommandsInLastSecond() {
 Result<RedisMonitor::Keyspace> RedisMonitor::ScanKeys() {
   Keyspace keyspace = {};
   Bytes position;
-  for (uint32_t database = 0; database < kRedisDatabases;) {
+  for (uint32_t database = 0, pages = 0; database < kRedisDatabases;) {
     ORRERY_RETURN_IF_ERROR(atomically_([&](RedisTransaction& transaction) -> Status {
-      RedisKeyWalk walk(transaction, database, position);
-      ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, transaction.NowMs());
-      ORRERY_ASSIGN_OR_RETURN(const auto found, walk.Next(kCountedPerPage));
       KeyCounts& counts = keyspace[database];
-      counts.keys += found.size();
-      for (const RedisKeyWalk::Found& one : found) {
-        if (one.record.expires_ms == 0) continue;
-        ++counts.expiring;
-        counts.ttl_sum_ms += static_cast<double>(one.record.expires_ms - now_ms);
+      if (counts.keys >= kCountedKeysMax || pages >= kCountedPagesMax) {
+        // The same draws each time keep the estimate steady while the keys are.
+        ORRERY_RETURN_IF_ERROR(EstimateKeys(transaction, database, position, Random(database), counts));
+        position.clear();
+      } else {
+        RedisKeyWalk walk(transaction, database, position);
+        ORRERY_ASSIGN_OR_RETURN(const uint64_t now_ms, transaction.NowMs());
+        ORRERY_ASSIGN_OR_RETURN(const auto found, walk.Next(kCountedPerPage));
+        for (const RedisKeyWalk::Found& one : found) CountKey(one.record, now_ms, counts);
+        position = walk.ended() ? Bytes() : walk.position();
       }
-      position = walk.ended() ? Bytes() : walk.position();
-      if (walk.ended()) ++database;
+      pages = position.empty() ? 0 : pages + 1;
+      if (position.empty()) ++database;
       return Status::Ok();
     }));
   }

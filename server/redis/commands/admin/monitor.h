@@ -56,8 +56,9 @@ class RedisMonitor {
   /// Neither suspends.
   void CountInThisSecond(uint64_t commands);
   uint64_t CommandsInLastSecond();
-  /// The latest complete count. Counting scans the keys: it is repeated for each call while that is quick, and
-  /// otherwise runs in the background for a small share of the time. Suspends for at most 250 ms.
+  /// The latest complete count, which is an estimate for a database with more than some thousand keys. Counting is
+  /// repeated for each call while that is quick, and otherwise runs in the background for a small share of the time.
+  /// Suspends for at most 250 ms.
   Keyspace CountKeys();
 
   Runtime& runtime;
