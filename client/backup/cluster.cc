@@ -131,7 +131,8 @@ Status Cluster::ClearLocks(const backuppb::ExportResponse& response, Timestamp a
   return Status::Ok();
 }
 
-Result<RowSource::Page> Cluster::Read(const KeySpan& range, size_t bytes_max, Timestamp at, uint64_t job) {
+Result<RowSource::Page> Cluster::Read(const KeySpan& range, size_t bytes_max, Timestamp at, uint64_t job,
+                                      Timestamp since) {
   const Deadline deadline = Soon();
   KnownLocks known;
   RowSource::Page page;
@@ -142,13 +143,16 @@ Result<RowSource::Page> Cluster::Read(const KeySpan& range, size_t bytes_max, Ti
     request.set_bytes_max(static_cast<uint32_t>(bytes_max));
     request.set_version(at.value());
     request.set_job(job);
+    request.set_since(since.value());
     known.WriteTo(*request.mutable_context());
     backuppb::ExportResponse response;
     ORRERY_RETURN_IF_ERROR(AtKey(range.begin, deadline, [&](const Route& route) {
       return Ask(route, StoreMethod::kExport, request, response, deadline);
     }));
     if (range.begin < response.next() && response.next() <= range.end) {
-      page = {.rows = std::move(*response.mutable_rows()), .next = response.next()};
+      page = {.rows = std::move(*response.mutable_rows()),
+              .next = response.next(),
+              .is_difference = response.is_difference()};
       return Status::Ok();
     }
     const size_t ignored_before = known.ignored.size();

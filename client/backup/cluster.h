@@ -64,8 +64,10 @@ class Cluster {
   static Status StatusOf(const backuppb::Failure& failure);
 
   /// Reads one page of `range`, like RowSource::Read. Transactional rows are read as of `at`, resolving blocking locks,
-  /// and raw rows as they are now. The read passes through the fence of `job`; 0 means no job.
-  Result<RowSource::Page> Read(const KeySpan& range, size_t bytes_max, Timestamp at, uint64_t job = 0);
+  /// and raw rows as they are now. The read passes through the fence of `job`; 0 means no job. Unless `since` is zero,
+  /// it asks for the difference from the state at that timestamp, as RowSource::ReadDifference does.
+  Result<RowSource::Page> Read(const KeySpan& range, size_t bytes_max, Timestamp at, uint64_t job = 0,
+                               Timestamp since = {});
   /// Returns the region's fences, after proposing `change` unless that is null.
   Result<Fences> AskFences(const Route& route, const Fence* change);
   /// Returns the fence of each job that overlaps `ranges`, in the latest phase that any region has. Unless `borders` is

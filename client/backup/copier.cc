@@ -138,10 +138,11 @@ Copier::Copier(Runtime& runtime, Repository& repository, const JobOptions& optio
       repository_(repository),
       options_(options),
       draft_(std::move(draft)),
+      parent_(std::move(parent)),
       resumed_(draft_.saved_ms != 0),
-      expected_bytes_(SizesOf(parent).bytes),
+      expected_bytes_(SizesOf(parent_).bytes),
       next_save_(runtime.clock.Now() + kProgressInterval.Get()) {
-  bases_ = Overlay(draft_.outdated, std::move(parent.segments));
+  bases_ = Overlay(draft_.outdated, std::exchange(parent_.segments, {}));
   pace_.emplace(runtime_, options_, "backing up", expected_bytes_);
   pace_->Skipped(SizesOf(draft_).bytes);
   for (Segment& segment : std::exchange(draft_.segments, {})) done_.emplace(segment.range.begin, std::move(segment));
@@ -214,6 +215,10 @@ Status Copier::CopyPiece(RowSource& source, const Piece& piece) {
     // value has made larger stays whole too.
     const size_t usual = options_.segment_bytes;
     const size_t bytes_max = base == nullptr ? usual : std::clamp<size_t>(base->bytes + 1, 2 * usual, 4 * usual);
+    if (base != nullptr) {
+      ORRERY_ASSIGN_OR_RETURN(const bool is_copied, CopyDifference(source, *base, bytes_max, pace));
+      if (is_copied) break;
+    }
     rows.clear();
     while (rest.begin < rest.end && rows.size() < bytes_max) {
       ORRERY_ASSIGN_OR_RETURN(RowSource::Page page, source.Read(rest, pace.request_bytes()));
@@ -228,15 +233,49 @@ Status Copier::CopyPiece(RowSource& source, const Piece& piece) {
   return Status::Ok();
 }
 
+Result<bool> Copier::CopyDifference(RowSource& source, const Segment& base, size_t bytes_max, Pace& pace) {
+  // An outdated segment shows another state than the parent's.
+  const auto begin_of = [](const Segment& segment) { return ByteView(segment.range.begin); };
+  if (std::ranges::binary_search(draft_.outdated, begin_of(base), {}, begin_of)) return false;
+  Bytes difference;
+  for (KeySpan rest = base.range; rest.begin < rest.end;) {
+    ORRERY_ASSIGN_OR_RETURN(RowSource::Page page, source.ReadDifference(base, rest, pace.request_bytes()));
+    ORRERY_RETURN_IF_ERROR(pace.Moved(page.rows.size()));
+    difference += page.rows;
+    if (!page.is_difference || difference.size() >= bytes_max) return false;
+    rest.begin = std::move(page.next);
+  }
+  if (!difference.empty()) {
+    const auto apply = [&]() -> Result<Bytes> {
+      ORRERY_ASSIGN_OR_RETURN(const Bytes before, repository_.ReadSegment(base));
+      return ApplyLayer(before, difference);
+    };
+    ORRERY_ASSIGN_OR_RETURN(const Bytes rows, OffLoop(runtime_, apply));
+    if (rows.size() >= bytes_max) return false;
+    ORRERY_PROBE(runtime_.probes, "backup.difference_applied");
+    pace.Skipped(rows.size() - std::min(rows.size(), difference.size()));
+    ORRERY_RETURN_IF_ERROR(Store(base.range, rows, &base));
+    return true;
+  }
+  ORRERY_PROBE(runtime_.probes, "backup.segment_not_read");
+  pace.Skipped(base.bytes);
+  ORRERY_RETURN_IF_ERROR(AddDone(base));
+  return true;
+}
+
 Status Copier::Store(const KeySpan& range, const Bytes& rows, const Segment* base) {
-  ORRERY_ASSIGN_OR_RETURN(Segment segment,
+  ORRERY_ASSIGN_OR_RETURN(const Segment segment,
                           OffLoop(runtime_, [&] { return WriteSegment(repository_, draft_.id, range, rows, base); }));
   if (base != nullptr && !rows.empty() && segment == *base) {
     ORRERY_PROBE(runtime_.probes, "backup.segment_unchanged");
   } else if (segment.layers.size() > 1) {
     ORRERY_PROBE(runtime_.probes, "backup.segment_layered");
   }
-  done_.emplace(range.begin, std::move(segment));
+  return AddDone(segment);
+}
+
+Status Copier::AddDone(const Segment& segment) {
+  done_.emplace(segment.range.begin, segment);
   has_progressed_ = true;
   return is_saving_ || runtime_.clock.Now() < next_save_ ? Status::Ok() : Save();
 }

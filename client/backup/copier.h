@@ -15,12 +15,18 @@ class RowSource {
   struct Page {
     Bytes rows;  ///< A block of rows in the format of api/backup_rows.h.
     Bytes next;  ///< The key at which to continue. The page covers [range.begin, next), which is not empty.
+    bool is_difference = false;  ///< True if `rows` are the puts and deletions since an earlier state.
   };
 
   virtual ~RowSource() = default;
   /// Returns the first rows of `range`. It stops at the latest after the row that reaches `bytes_max`. Fails with
   /// kCompacted if the state is no longer available. Suspends.
   virtual Result<Page> Read(const KeySpan& range, size_t bytes_max) = 0;
+  /// As Read, for a part of a segment of the parent backup. The page counts only if it is a difference from that
+  /// backup. Requires: `range` lies in `segment`.
+  virtual Result<Page> ReadDifference(const Segment& /*segment*/, const KeySpan& /*range*/, size_t /*bytes_max*/) {
+    return Page();
+  }
 };
 
 /// Chooses between a full and an incremental backup, and whether an unfinished one is resumed.
@@ -48,6 +54,8 @@ class Copier {
   /// The manifest being built. The caller sets the fields that describe the source's state: taken_ms, at, era,
   /// keyspaces, access, cut and pins.
   Manifest& draft() { return draft_; }
+  /// The parent's manifest without its segments. Its id is empty for a full backup.
+  const Manifest& parent() const { return parent_; }
   bool resumed() const { return resumed_; }
   /// Whether this object has copied anything.
   bool has_progressed() const { return has_progressed_; }
@@ -74,12 +82,16 @@ class Copier {
   std::vector<Segment> DoneSegments() const;
   void PlanGap(const KeySpan& gap, const std::vector<Bytes>& borders, std::vector<Piece>& pieces) const;
   Status CopyPiece(RowSource& source, const Piece& piece);
+  /// Stores a segment of the parent with the source's changes. Returns false if it must be read in full instead.
+  Result<bool> CopyDifference(RowSource& source, const Segment& base, size_t bytes_max, Pace& pace);
   Status Store(const KeySpan& range, const Bytes& rows, const Segment* base);
+  Status AddDone(const Segment& segment);
 
   Runtime& runtime_;
   Repository& repository_;
   const JobOptions& options_;
   Manifest draft_;  ///< The manifest being built. Until it is saved, its segments are kept in `done_`.
+  Manifest parent_;
   bool resumed_;
   std::map<Bytes, Segment> done_;  ///< The segments copied so far, by their first key.
   std::vector<Segment> bases_;     ///< The draft's outdated segments and, where there are none, the parent's.

@@ -56,8 +56,24 @@ class ClusterBackup final : public RowSource {
     return page;
   }
 
+  Result<Page> ReadDifference(const Segment& segment, const KeySpan& range, size_t bytes_max) override {
+    // The deletion of a keyspace need not leave any mark in its regions.
+    const Keyspace keyspace = KeyspaceOfRow(segment.range.begin);
+    const bool is_alive = KeyspaceOfRow(segment.last_key) == keyspace && draft_.keyspaces.contains(keyspace.id);
+    if (IsRawRange(range) || !is_alive || !follows_parent_ || draft_.at < copier_.parent().at) return Page();
+    ORRERY_ASSIGN_OR_RETURN(Page page, cluster_.Read(range, bytes_max, draft_.at, 0, copier_.parent().at));
+    ORRERY_RETURN_IF_ERROR(witness_.Glance(runtime_.clock, cluster_.Soon()));
+    draft_.era = witness_.seen().era;
+    return page;
+  }
+
  private:
   Status CopyWhileHolding() {
+    // A cluster with eras also marks its range deletions.
+    if (const Manifest& parent = copier_.parent();
+        parent.era != 0 && parent.source == draft_.source && cluster_.pd() != nullptr) {
+      follows_parent_ = CheckMoment(*cluster_.pd(), {.at = parent.at, .era = parent.era}, cluster_.Soon()).ok();
+    }
     // Whoever runs the command a day later wants the data of that day.
     const uint64_t hold_ms = static_cast<uint64_t>(options_.hold / milliseconds(1));
     if (copier_.resumed() && WallMs(runtime_) < draft_.saved_ms + hold_ms) {
@@ -230,7 +246,8 @@ class ClusterBackup final : public RowSource {
   HistoryWitness witness_;
   bool is_saved_;  ///< The location has the draft.
   uint64_t read_by_ms_ = 0;
-  bool has_state_ = false;  ///< The draft names a state that the cluster may still have.
+  bool follows_parent_ = false;  ///< True if the cluster's history is known to contain the parent's state.
+  bool has_state_ = false;       ///< The draft names a state that the cluster may still have.
 };
 
 }  // namespace

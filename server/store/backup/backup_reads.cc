@@ -33,6 +33,15 @@ Status CutFailed(std::string_view why) {
   return Status(StatusCode::kConflict, std::string(why));
 }
 
+/// Whether each key of `range` that has changed after `since` still has a version that shows it. Garbage collection
+/// removes deleted keys altogether, and forgets range deletions. `peer` may be null, or ahead of `snapshot`.
+bool ShowsAllChanges(const Peer* peer, const RegionSnapshot& snapshot, const KeySpan& range, Timestamp since) {
+  if (peer == nullptr || !peer->initialised()) return false;
+  if (peer->region().epoch.version != snapshot.region().epoch.version) return false;
+  const auto& machine = peer->machine_as<DataMachine>();
+  return machine.garbage().safe <= since && machine.erased().FirstAfter(range, since) == nullptr;
+}
+
 /// Clients resolve the locks of one keyspace at a time.
 Status ReportLocks(const std::vector<LockedRow>& locks, backuppb::ExportResponse& response) {
   if (locks.empty()) return Status::Ok();
@@ -65,7 +74,15 @@ Status BackupService::Export(const backuppb::ExportRequest& request, Deadline de
   }
   ORRERY_RETURN_IF_ERROR(snapshot.status());
   ORRERY_ASSIGN_OR_RETURN(const KeySpan range, Clip(snapshot->region(), asked.begin, asked.end));
-  ORRERY_ASSIGN_OR_RETURN(ExportPage page, ExportVersions(*snapshot, range, view, PageBytes(request)));
+  const Timestamp since(request.since());
+  if (since > view.at) return Status(StatusCode::kInvalidArgument, "a difference ends before it begins");
+  if (since != Timestamp() && !ShowsAllChanges(parts_.store.Find(snapshot->region().id), *snapshot, range, since)) {
+    ORRERY_PROBE(parts_.runtime.probes, "server.backup.difference_unknown");
+    response.set_next(range.end);
+    return Status::Ok();
+  }
+  response.set_is_difference(since != Timestamp());
+  ORRERY_ASSIGN_OR_RETURN(ExportPage page, ExportVersions(*snapshot, range, view, PageBytes(request), since));
   ORRERY_ASSERT(page.locks.empty() || page.next <= page.locks.front().row_key);
   ORRERY_ASSERT(range.end.empty() || page.next <= range.end);
   if (!page.locks.empty()) ORRERY_PROBE(parts_.runtime.probes, "server.backup.met_lock");

@@ -6,6 +6,7 @@
 #include "raft/kv/raw_value.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/fiber/long_work.h"
+#include "txn/mvcc/reader.h"
 
 namespace orrery {
 namespace {
@@ -60,11 +61,11 @@ class LongValues {
   std::unique_ptr<EngineIterator> rows_;
 };
 
-/// Walks the keys that have commit records.
+/// Walks the keys that have commit records. Those up to `since` are unreliable, as in RegionSnapshot::ScanRecent.
 class KeyVersions {
  public:
-  KeyVersions(const RegionSnapshot& snapshot, const KeySpan& range)
-      : rows_(snapshot.Scan(ColumnFamily::kWrite, range.begin, range.end)) {
+  KeyVersions(const RegionSnapshot& snapshot, const KeySpan& range, Timestamp since = {})
+      : rows_(snapshot.ScanRecent(range.begin, range.end, since.value())) {
     rows_->SeekToFirst();
   }
 
@@ -128,13 +129,13 @@ Result<ExportPage> ExportRawRows(const RegionSnapshot& snapshot, const KeySpan& 
 }
 
 Result<ExportPage> ExportVersions(const RegionSnapshot& snapshot, const KeySpan& range, const txn::ReadView& view,
-                                  size_t bytes_max) {
+                                  size_t bytes_max, Timestamp since) {
   ExportPage page{.rows = {}, .next = range.end, .locks = {}};
   ORRERY_ASSIGN_OR_RETURN(page.locks, BlockingLocks(snapshot, range.begin, view, page.next));
   if (!page.locks.empty()) page.next = page.locks.front().row_key;
   const KeySpan unlocked{.begin = range.begin, .end = page.next};
   if (unlocked.begin == unlocked.end) return page;
-  KeyVersions versions(snapshot, unlocked);
+  KeyVersions versions(snapshot, unlocked, since);
   LongValues long_values(snapshot, unlocked);
   while (true) {
     ORRERY_ASSIGN_OR_RETURN(const bool has_key, versions.NextKey());
@@ -145,11 +146,19 @@ Result<ExportPage> ExportVersions(const RegionSnapshot& snapshot, const KeySpan&
       return page;
     }
     ORRERY_ASSIGN_OR_RETURN(const std::optional<txn::Version> version, versions.ChangeAt(view.at));
-    if (!version || version->record.kind != txn::CommitKind::kPut) continue;
+    if (!version || version->commit <= since) continue;
     ORRERY_ASSERT(version->commit <= view.at);
+    if (version->record.kind != txn::CommitKind::kPut) {
+      if (since != Timestamp()) AppendBackupRow({.key = versions.key(), .value = std::nullopt}, page.rows);
+      continue;
+    }
     ByteView value;
+    Bytes looked_up;
     if (version->record.value) {
       value = *version->record.value;
+    } else if (since != Timestamp()) {
+      ORRERY_ASSIGN_OR_RETURN(looked_up, txn::MvccReader(snapshot).ValueOf(versions.key(), version->record));
+      value = looked_up;
     } else {
       ORRERY_ASSIGN_OR_RETURN(value, long_values.Of(versions.key(), version->record.start));
     }

@@ -28,9 +28,10 @@ struct ExportPage {
 /// Exports the raw rows that have not expired by `now_ms`. The page ends with the row that reaches `bytes_max`.
 Result<ExportPage> ExportRawRows(const RegionSnapshot& snapshot, const KeySpan& range, uint64_t now_ms,
                                  size_t bytes_max);
-/// Exports the transactional rows that are visible in `view`. Requires: view.committed is empty.
+/// Exports the transactional rows that are visible in `view`. Unless `since` is zero, it exports only the keys that
+/// were put or deleted after then, with their deletions. Requires: view.committed is empty.
 Result<ExportPage> ExportVersions(const RegionSnapshot& snapshot, const KeySpan& range, const txn::ReadView& view,
-                                  size_t bytes_max);
+                                  size_t bytes_max, Timestamp since = {});
 
 /// The result of one step of checking that a range is empty. The check continues at `next`.
 struct Occupancy {
