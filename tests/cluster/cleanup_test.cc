@@ -4,11 +4,13 @@
 #include <map>
 #include <set>
 
+#include "api/proto/clusterpb.pb.h"
 #include "api/protocol/resp/redis_visit.h"
 #include "faults/cluster/client_host.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
+#include "runtime/rpc/rpc_client.h"
 #include "server/node/store_data.h"
 #include "server/node_layers.h"
 #include "server/redis/cluster/door_name.h"
@@ -111,6 +113,18 @@ struct CleanupScene {
     std::vector<KeyValue> pairs(count);
     for (uint64_t i = 0; i < count; ++i) pairs[i] = {.key = fmt::format("k{}{}", i, suffix), .value = "v"};
     Do([&](faults::ClientHost& host, Deadline deadline) { return host.kv().BatchPut(pairs, deadline, ttl_s); });
+  }
+  /// Mixes the latest rows into the tables of the older ones, so that a search cannot skip those.
+  void Compact() {
+    clusterpb::CompactRequest request;
+    request.set_start(true);
+    for (uint64_t store = 1; store <= 3; ++store) {
+      Do([&](faults::ClientHost& host, Deadline deadline) {
+        const Endpoint endpoint{NodeId(store)};
+        return host.rpc().Call(endpoint, ClusterMethod::kCompact, request.SerializeAsString(), deadline).status();
+      });
+    }
+    Wait(seconds(5));
   }
   void LeadAt(uint64_t store, Duration then = seconds(15)) {
     for (const RegionOverview& each : cluster.Overview().regions) {
@@ -373,6 +387,7 @@ TEST_CASE("Old versions: a few cost a few rows each and wait, unless they are a 
   const uint64_t versions = scene.Rows(ColumnFamily::kWrite);
   const double before = read_rows();
   scene.Redis(kFew, "r('set', i * 100 .. ':0', 2)");
+  scene.Compact();
   scene.Wait(seconds(80));
   CHECK(read_rows() - before > 0);
   CHECK(read_rows() - before <= 50 * kFew);
@@ -387,10 +402,31 @@ TEST_CASE("Old versions: a few cost a few rows each and wait, unless they are a 
   CHECK(read_rows() - before_many <= 50 * kRows / 10);
 
   scene.Redis(kFew, "r('set', i * 100 .. ':0', 3)");
+  scene.Compact();
   sim::SimDisk& disk = scene.cluster.world().DiskOf(NodeId(3));
   disk.SetSize(disk.used_bytes() + (6 << 20));
   scene.Wait(seconds(80));
   CHECK(scene.Rows(ColumnFamily::kWrite) == versions);
+}
+
+TEST_CASE("Old versions: late and imported versions lower the floor that a restart continues from") {
+  VersionCounts counts(minutes(10));
+  const std::vector<KeySpan> replicas = {{"x", "xm"}, {"xm", "y"}};
+  counts.Align(replicas, true);
+  counts.RaiseFloors(Timestamp(100));
+  const auto floors_after_restart = [&] {
+    CHECK(counts.TakeOutlineChange());
+    VersionCounts restarted(minutes(10));
+    restarted.Align(replicas, false);
+    restarted.Restore({KeySpan()}, counts.Floors());
+    return std::vector{restarted.Find(replicas[0])->floor().value(), restarted.Find(replicas[1])->floor().value()};
+  };
+  counts.Count("xa", Timestamp(150), 1);
+  CHECK(floors_after_restart() == std::vector<uint64_t>{100, 100});
+  counts.Count("xa", Timestamp(50), 1);
+  CHECK(floors_after_restart() == std::vector<uint64_t>{49, 100});
+  counts.Forget("xm", "y");
+  CHECK(floors_after_restart() == std::vector<uint64_t>{49, 0});
 }
 
 TEST_CASE("Old versions: a search waits for a day at most, also across a split") {
