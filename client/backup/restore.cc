@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <charconv>
+
 #include "api/access/access_denied.h"
 #include "api/backup_rows.h"
 #include "api/keys/raw_family.h"
@@ -14,6 +16,7 @@
 #include "client/backup/verify.h"
 #include "client/history_witness.h"
 #include "client/pd_client.h"
+#include "client/settings_client.h"
 #include "runtime/base/probe.h"
 
 namespace orrery::backup {
@@ -150,7 +153,8 @@ class Restoration {
       segments.push_back(&segment);
       total_bytes += segment.bytes;
     }
-    if (cluster_.pd() != nullptr) SpreadRegions(runtime_, *cluster_.pd(), SplitKeys(segments));
+    ORRERY_ASSIGN_OR_RETURN(const uint64_t region_bytes, RegionBytes());
+    if (cluster_.pd() != nullptr) SpreadRegions(runtime_, *cluster_.pd(), SplitKeys(segments, region_bytes));
     Pace pace(runtime_, options_.job, options_.stage, total_bytes);
     return ForEachIndex(runtime_, segments.size(), options_.job.concurrency,
                         [&](size_t index) { return RestoreSegment(*segments[index], fence, pace); });
@@ -185,13 +189,27 @@ class Restoration {
     return found == options_.target.end() ? nullptr : &*found;
   }
 
-  std::vector<Bytes> SplitKeys(const std::vector<const Segment*>& segments) const {
+  /// A split leaves regions of half the size that caused it. Below cluster version 5, PD does not tell that size.
+  Result<uint64_t> RegionBytes() {
+    if (options_.region_bytes != 0) return options_.region_bytes;
+    uint64_t split_bytes = kDefaultSplitBytes;
+    if (cluster_.pd() == nullptr) return split_bytes / 2;
+    const Result<SettingMap> settings = ReadSettingValues(*cluster_.pd(), cluster_.Soon());
+    if (settings.code() == StatusCode::kVersionMismatch) return split_bytes / 2;
+    ORRERY_RETURN_IF_ERROR(settings.status());
+    if (const SettingValue* const value = FindValue(*settings, "split_bytes")) {
+      std::from_chars(value->text.data(), value->text.data() + value->text.size(), split_bytes);
+    }
+    return split_bytes / 2;
+  }
+
+  std::vector<Bytes> SplitKeys(const std::vector<const Segment*>& segments, uint64_t region_bytes) const {
     std::vector<Bytes> keys;
     uint64_t bytes = 0;
     for (const Segment* const segment : segments) {
       bytes += segment->bytes;
       Bytes key(WithoutRawFamily(segment->last_key));
-      if (bytes < options_.region_bytes || segment == segments.back() || !MapKey(key).value_or(false)) continue;
+      if (bytes < region_bytes || segment == segments.back() || !MapKey(key).value_or(false)) continue;
       keys.push_back(std::move(key));
       bytes = 0;
     }

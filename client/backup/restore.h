@@ -21,9 +21,10 @@ struct RestoreOptions {
   /// If set, only this keyspace of the backup is restored, into `into`. Otherwise all are, by KeyspaceMap::ByName.
   std::optional<Keyspace> only = {};
   Keyspace into = {};
-  bool with_access = false;                        ///< Also restore users, roles and etcd's keys.
-  bool verify_first = true;                        ///< Read the whole backup once before the cluster is touched.
-  uint64_t region_bytes = kDefaultSplitBytes / 2;  ///< The target is split in advance into regions of about this size.
+  bool with_access = false;  ///< Also restore users, roles and etcd's keys.
+  bool verify_first = true;  ///< Read the whole backup once before the cluster is touched.
+  /// The target is split in advance into regions of about this size. 0 means half of the cluster's `split_bytes`.
+  uint64_t region_bytes = 0;
   /// Called with messages for the person who runs the restore. Must not suspend. May be empty.
   std::function<void(const std::string&)> notice = {};
   bool advances_time = false;       ///< Allow advancing the cluster's time to that of the backup.
