@@ -12,6 +12,9 @@
 ///          | (expires_ms + 1):varint key:length-prefixed value:length-prefixed
 namespace orrery {
 
+/// A row key begins with its mode and its keyspace, which take this many bytes and are not encoded.
+inline constexpr size_t kRowPrefixBytes = 4;
+
 /// One row of a backup. It does not own its key and value, which point into a block or into the source of the row.
 struct BackupRow {
   ByteView key;                   ///< In a backup of a cluster, this is the row key (api/keys/keys.h).

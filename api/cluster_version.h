@@ -32,6 +32,7 @@ enum class Feature : uint8_t {
   kClusterSettings,     ///< PD stores the cluster's settings and the requirements that each store must meet.
   kStoreOrigins,        ///< PD records how each store got its id.
   kOwnedKeyspaces,      ///< PD records and finishes deletions of keyspaces, and draws their numbers at random.
+  kFills,               ///< A restore streams rows to all replicas, which import them as table files.
 };
 
 /// Returns the first cluster version that has `feature`. A released feature never changes its version.
@@ -52,6 +53,7 @@ constexpr uint32_t FirstVersionWith(Feature feature) {
     case Feature::kUnloggedSafePoints: return 4;
     case Feature::kClusterSettings:
     case Feature::kStoreOrigins:
+    case Feature::kFills:
     case Feature::kOwnedKeyspaces: return 5;
   }
   ORRERY_UNREACHABLE("a feature has no cluster version");

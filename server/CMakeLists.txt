@@ -38,6 +38,7 @@ orrery_library(orrery_server
     store/store_fitness.cc tikv/call_forwarder.cc
     health/damage_repair.cc health/unfinished_work.cc store/damage/replica_comparer.cc store/damage/scrubber.cc
     store/backup/backup_reads.cc store/backup/backup_service.cc store/backup/backup_writes.cc store/backup/pages.cc
+    store/backup/fill_sessions.cc
     store/backup/raw_pins.cc store/message_file.cc store/settings/admission_request.cc store/settings/settings_keeper.cc
     node/start_sequence.cc join/directory.cc join/find_place.cc join/founding.cc join/founding_mark.cc join/id_choice.cc
     store/addresses/address_check.cc store/addresses/address_service.cc store/addresses/address_verdicts.cc

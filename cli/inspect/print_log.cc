@@ -129,6 +129,9 @@ Effect RegionEffect(const RegionCommand& command) {
     case RegionCommandKind::kVerifyHash:
       return Described("verify_hash", fmt::format("{:016x} at entry {}", command.hash, command.index.value()));
     case RegionCommandKind::kCompactLog: return Described("compact_log", "up to entry " + ToString(command.index));
+    case RegionCommandKind::kEndFill:
+      return Described("end_fill",
+                       command.index == LogIndex() ? "without a seal" : "seal after entry " + ToString(command.index));
     case RegionCommandKind::kMerge:
       return Described("merge", fmt::format("{}, region {} into region {}",
                                             kMergeSteps.at(static_cast<size_t>(command.merge_step) - 1),

@@ -8,7 +8,7 @@ orrery_library(orrery_backup_core
 # Backups and restores of a cluster.
 orrery_library(orrery_backup
   SOURCES change_log.cc cluster.cc create.cc etcd_keys.cc fence_job.cc find_history.cc follow.cc keyspace_map.cc
-    raw_cut.cc replay.cc restorable.cc restore.cc spread.cc
+    raw_cut.cc region_filler.cc replay.cc restorable.cc restore.cc spread.cc
   LIBRARIES orrery_backup_core orrery_backup_proto orrery_client orrery_etcd_proto)
 
 orrery_test(orrery_backup_test SOURCES format_test.cc LIBRARIES orrery_backup_core)

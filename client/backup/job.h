@@ -37,6 +37,8 @@ class Pace {
   Status Moved(uint64_t bytes);
   /// Counts bytes that need not be moved.
   void Skipped(uint64_t bytes);
+  /// Takes back bytes that were counted, because they must be moved again.
+  void Lost(uint64_t bytes) { done_bytes_ -= bytes; }
 
  private:
   Runtime& runtime_;

@@ -12,6 +12,7 @@
 #include "client/backup/etcd_keys.h"
 #include "client/backup/fence_job.h"
 #include "client/backup/keyspace_map.h"
+#include "client/backup/region_filler.h"
 #include "client/backup/spread.h"
 #include "client/backup/verify.h"
 #include "client/history_witness.h"
@@ -21,9 +22,6 @@
 
 namespace orrery::backup {
 namespace {
-
-/// A row key begins with its mode and its keyspace, unencoded.
-constexpr size_t kRowPrefixBytes = 4;
 
 Status Unfit(std::string why) {
   return {StatusCode::kInvalidArgument, std::move(why)};
@@ -154,10 +152,28 @@ class Restoration {
       total_bytes += segment.bytes;
     }
     ORRERY_ASSIGN_OR_RETURN(const uint64_t region_bytes, RegionBytes());
-    if (cluster_.pd() != nullptr) SpreadRegions(runtime_, *cluster_.pd(), SplitKeys(segments, region_bytes));
     Pace pace(runtime_, options_.job, options_.stage, total_bytes);
-    return ForEachIndex(runtime_, segments.size(), options_.job.concurrency,
-                        [&](size_t index) { return RestoreSegment(*segments[index], fence, pace); });
+    RegionFiller filler({.cluster = cluster_,
+                         .options = options_,
+                         .fence = fence,
+                         .pace = pace,
+                         .report = report_,
+                         .now_ms = now_ms_,
+                         .map_key = [this](Bytes& key) { return MapKey(key); },
+                         .read = [this](const Segment& segment) { return Read(segment); }},
+                        segments);
+    if (cluster_.pd() != nullptr) SpreadRegions(runtime_, *cluster_.pd(), SplitKeys(segments, region_bytes, filler));
+    ORRERY_RETURN_IF_ERROR(filler.Run());
+    return ForEachIndex(runtime_, segments.size(), options_.job.concurrency, [&](size_t index) {
+      return filler.HasFilledSegment(index) ? Status::Ok() : RestoreSegment(*segments[index], fence, filler, pace);
+    });
+  }
+
+  Result<Bytes> Read(const Segment& segment) {
+    ORRERY_RETURN_IF_ERROR(witness_.Glance(runtime_.clock, cluster_.Soon()));
+    Result<Bytes> rows = OffLoop(runtime_, [&] { return repository_.ReadSegment(segment); });
+    has_read_failed_ |= !rows.ok();
+    return rows;
   }
 
   /// Before the keys open, so that their first readers meet the restored grants.
@@ -203,8 +219,10 @@ class Restoration {
     return split_bytes / 2;
   }
 
-  std::vector<Bytes> SplitKeys(const std::vector<const Segment*>& segments, uint64_t region_bytes) const {
-    std::vector<Bytes> keys;
+  std::vector<Bytes> SplitKeys(const std::vector<const Segment*>& segments, uint64_t region_bytes,
+                               const RegionFiller& filler) const {
+    // The end of a fill delays all writes of its region, and other keyspaces may be in use.
+    std::vector<Bytes> keys = options_.only ? filler.OuterBorders() : std::vector<Bytes>();
     uint64_t bytes = 0;
     for (const Segment* const segment : segments) {
       bytes += segment->bytes;
@@ -253,22 +271,35 @@ class Restoration {
     return count;
   }
 
-  Status RestoreSegment(const Segment& segment, const Fence& fence, Pace& pace) {
+  Status RestoreSegment(const Segment& segment, const Fence& fence, const RegionFiller& filler, Pace& pace) {
     ORRERY_ASSIGN_OR_RETURN(const bool is_restored, IsRestored(segment, fence));
     if (is_restored) {
       ORRERY_PROBE(runtime_.probes, "backup.segment_was_restored");
       pace.Skipped(segment.bytes);
       return Status::Ok();
     }
-    const Result<Bytes> rows = OffLoop(runtime_, [&] { return repository_.ReadSegment(segment); });
-    has_read_failed_ |= !rows.ok();
-    ORRERY_RETURN_IF_ERROR(rows.status());
-    for (ByteView rest = *rows; !rest.empty();) {
+    ORRERY_ASSIGN_OR_RETURN(Bytes rows, Read(segment));
+    ORRERY_RETURN_IF_ERROR(RemoveFilled(filler, rows));
+    for (ByteView rest = rows; !rest.empty();) {
       ORRERY_ASSIGN_OR_RETURN(const size_t taken, SendFirstRows(rest, fence.job, pace.request_bytes()));
       rest.remove_prefix(taken);
       ORRERY_RETURN_IF_ERROR(witness_.Glance(runtime_.clock, cluster_.Soon()));
       ORRERY_RETURN_IF_ERROR(pace.Moved(taken));
     }
+    return Status::Ok();
+  }
+
+  Status RemoveFilled(const RegionFiller& filler, Bytes& block) const {
+    if (!filler.HasFilledAny()) return Status::Ok();
+    Bytes rest;
+    BackupRowReader reader(block);
+    Bytes key;
+    while (const std::optional<BackupRow> row = reader.Next()) {
+      key = row->key;
+      ORRERY_ASSIGN_OR_RETURN(const bool is_wanted, MapKey(key));
+      if (!is_wanted || !filler.HasFilled(key)) AppendBackupRow(*row, rest);
+    }
+    block = std::move(rest);
     return Status::Ok();
   }
 

@@ -25,6 +25,9 @@ struct RestoreOptions {
   bool verify_first = true;  ///< Read the whole backup once before the cluster is touched.
   /// The target is split in advance into regions of about this size. 0 means half of the cluster's `split_bytes`.
   uint64_t region_bytes = 0;
+  /// From cluster version 5 on, a region that gets at least this many bytes imports them as table files. Fewer go
+  /// through its Raft log. 0 means the default of 8 MiB.
+  uint64_t fill_bytes_min = 0;
   /// Called with messages for the person who runs the restore. Must not suspend. May be empty.
   std::function<void(const std::string&)> notice = {};
   bool advances_time = false;       ///< Allow advancing the cluster's time to that of the backup.

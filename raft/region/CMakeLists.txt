@@ -16,6 +16,7 @@ orrery_library(orrery_region
     follower_watch.cc sleep.cc log/apply_queue.cc log/row_portions.cc log/log_retention.cc log/old_entries.cc
     state_hash.cc snapshot/snapshot_message.cc snapshot/snapshot_sender.cc snapshot/snapshot_receiver.cc
     store/store.cc store/store_messages.cc store/store_snapshots.cc store/store_destroy.cc store/store_sleep.cc change_members.cc
+    fill.cc snapshot/fill_import.cc snapshot/fill_stream.cc snapshot/fills.cc
     merge_region.cc store/store_merge.cc store/snapshot_queues.cc store/replica_removals.cc store/pending_replicas.cc
     store/log_room.cc
   LIBRARIES orrery_region_values orrery_storage orrery_fiber orrery_runtime)

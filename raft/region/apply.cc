@@ -33,7 +33,7 @@ bool Peer::MayApply() const {
 
 /// Nobody waits for a follower's plain commands, so it applies many in one batch.
 bool Peer::WantsToApply() const {
-  if (!apply_queue_.has_entries() || AwaitsSource()) return false;
+  if (!apply_queue_.has_entries() || AwaitsSource() || fill_.importing) return false;
   return raft_->role() != raft::Role::kFollower || apply_queue_.is_due() || IsEager() || raft_->log().has_committed() ||
          applied_waiters_.HasWaiters();
 }
@@ -42,8 +42,12 @@ bool Peer::WantsToApply() const {
 bool Peer::BuildPending() {
   if (!WantsToApply()) return false;
   if (context_.runtime.probes.Buggify("region.apply.later", 0.3)) return false;  // Legal: applying has no deadline.
-  fences_before_batch_ = machine_->fences();
+  if (fill_.unsealed && !SealsFill(apply_queue_.entry(0))) {
+    DropUnsealed();
+    return false;
+  }
   ApplyBatch batch;
+  batch.fences_before = machine_->fences();
   if (!BuildApplyBatch(batch)) return false;
   apply_queue_.SetPending(std::move(batch));
   return true;
@@ -165,6 +169,10 @@ Status Peer::ApplyShellCommand(ApplyBatch& batch, AppliedEntry& applied, ByteVie
     case RegionCommandKind::kCompactLog: batch.compact_to = std::max(batch.compact_to, command.index); break;
     case RegionCommandKind::kSplit: outcome = ApplySplit(batch, applied.index, command); break;
     case RegionCommandKind::kMerge: outcome = ApplyMerge(batch, applied.index, command); break;
+    case RegionCommandKind::kEndFill: {
+      ORRERY_ASSIGN_OR_RETURN(outcome, ApplyEndOfFill(batch, applied.index, command));
+      break;
+    }
   }
   applied.outcomes.push_back(outcome);
   return Status::Ok();
@@ -206,6 +214,8 @@ bool Peer::WasWritten(const Status& written) {
 void Peer::FinishApplyBatch(ApplyBatch batch) {
   applied_ = batch.entries.back().index;
   applied_term_ = batch.entries.back().term;
+  fill_.unsealed.reset();  // If there were unsealed rows, the batch began with their seal.
+  fill_.before.reset();
   if (context_.observer != nullptr) {
     for (const AppliedEntry& entry : batch.entries) {
       context_.observer->OnApplied(region_id(), id(), entry.index, entry.term, entry.hash);

@@ -43,6 +43,7 @@ Status Peer::Load() {
   std::unique_ptr<StateMachine> machine = context_.make_machine(region_id());
   ORRERY_RETURN_IF_ERROR(machine->Load(context_.engine));
   ORRERY_RETURN_IF_ERROR(LoadMerge());
+  ORRERY_RETURN_IF_ERROR(LoadFill());
   uint64_t log_bytes = 0;
   if (log_.LastIndex() >= log_.FirstIndex()) {
     log_bytes = context_.engine.ApproximateBytes({.family = ColumnFamily::kRaft,
@@ -106,6 +107,7 @@ void Peer::Tick() {
   if (!SplitIsStuck()) split_.unsettled_ticks = SplitSettled() ? 0 : split_.unsettled_ticks + 1;
   TickLogGc();
   TickConsistency();
+  TickFill();
   if (is_leader()) followers_.Tick(id(), raft_->progress(), raft_->commit());
   const bool is_unused = is_leader() && sleep_.Tick(context_.options.sleep_after_ticks, context_.raft.election_ticks);
   if (is_unused) WatchMembers();
@@ -131,6 +133,7 @@ RegionSnapshot Peer::Snapshot() {
 
 std::unique_ptr<EngineSnapshot> Peer::AppliedState() {
   if (shared_region_ == nullptr) shared_region_ = std::make_shared<const Region>(region_);
+  if (fill_.before != nullptr) return ShareSnapshot(fill_.before);
   // While a batch waits for memory the engine still holds the state before it, and so do region_ and applied_.
   if (applies_in_portions()) {
     ORRERY_PROBE(context_.runtime.probes, "region.read.between_portions");
@@ -142,7 +145,7 @@ std::unique_ptr<EngineSnapshot> Peer::AppliedState() {
 }
 
 std::shared_ptr<const Fences> Peer::AppliedFences() const {
-  return settled() ? machine_->fences() : fences_before_batch_;
+  return settled() ? machine_->fences() : apply_queue_.pending().fences_before;
 }
 
 void Peer::ReadBarrier(Deadline deadline, ReadDone done) {

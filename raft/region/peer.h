@@ -7,6 +7,7 @@
 
 #include "raft/core/raft.h"
 #include "raft/region/budget.h"
+#include "raft/region/fill.h"
 #include "raft/region/follower_watch.h"
 #include "raft/region/hash_check.h"
 #include "raft/region/leadership.h"
@@ -75,6 +76,8 @@ class PeerHost {
   virtual void WantFetched(Peer& peer, const OldEntries::Wish& wish) = 0;
   /// Raft accepted the staged snapshot that `ready` names: install it, then call Peer::OnInstalled.
   virtual void WantInstalled(Peer& peer, raft::Ready ready) = 0;
+  /// Run `import`, which suspends, on a fiber that only the end of the store interrupts.
+  virtual void WantImportRun(Peer& peer, std::function<void()> import) = 0;
   /// The replica is no member any more, or was replaced: destroy it.
   virtual void WantDestroyed(Peer& peer) = 0;
   /// Hash `snapshot`, the state as of `index`, and call Peer::OnStateHashed. False: too much is being hashed, it never
@@ -120,8 +123,8 @@ struct LeaderHint {
 
 /// One replica of one region on one store: shell of one raft::Raft and one StateMachine. No fiber and no timer of its
 /// own; the store's loop drives it. Every method stands in the file of its operation: peer.cc, ready.cc, apply.cc,
-/// membership.cc, snapshot.cc, log_gc.cc, consistency.cc, split_region.cc, merge_region.cc. Nothing suspends, but for
-/// what says so.
+/// membership.cc, snapshot.cc, log_gc.cc, consistency.cc, split_region.cc, merge_region.cc, fill.cc. Nothing suspends,
+/// but for what says so.
 class Peer final : public Leadership {
  public:
   using ReadDone = Callback<void(Status)>;
@@ -208,6 +211,19 @@ class Peer final : public Leadership {
   /// The replica is about to be destroyed: whoever waits is answered.
   void Retire();
 
+  // --- Fills: fill.h, fill.cc ---------------------------------------------------------------------------------------
+
+  /// Leader: proposes no command until EndFill or the end of the leadership. Returns the last entry of the log. Fails
+  /// with kNotLeader or kBusy.
+  Result<LogIndex> HoldForFill();
+  /// Leader: ends the hold with the fill's seal, or with an entry that drops its rows. `done` is called as in Propose;
+  /// the outcome is kConflict unless rows were sealed. `seals` requires that every member has imported the rows.
+  void EndFill(bool seals, ProposeDone done);
+  /// Begins to finish the staged imports `rows`, which replace `keys`. Returns false unless the replica has applied
+  /// exactly the entry `after` and is idle. When fill().importing ends, fill().unsealed tells whether it has the rows.
+  bool TryImportFill(LogIndex after, const KeySpan& keys, std::vector<std::shared_ptr<RangeImport>> rows);
+  const FillState& fill() const { return fill_; }
+
   // --- Sleep: sleep.h, sleep.cc -------------------------------------------------------------------------------------
 
   bool asleep() const { return sleep_.asleep(); }
@@ -274,7 +290,9 @@ class Peer final : public Leadership {
   /// or is written in portions.
   bool settled() const { return !apply_queue_.has_pending(); }
   /// Whether the engine may hold rows that Snapshot does not show yet.
-  bool applies_in_portions() const { return !settled() && apply_queue_.pending().portions != nullptr; }
+  bool applies_in_portions() const {
+    return fill_.before != nullptr || (!settled() && apply_queue_.pending().portions != nullptr);
+  }
   /// No split whose children could be lost with this replica's log (docs/internals/architecture.md, "Splits and
   /// replicas").
   bool SplitSettled() const;
@@ -375,6 +393,14 @@ class Peer final : public Leadership {
   bool AwaitsSource() const;
   static Status Frozen();
 
+  // fill.cc
+  Status LoadFill();
+  void TickFill();
+  bool OwesEndOfFill() const;
+  void DropUnsealed();
+  void RunImport(std::function<Status()> work);
+  Result<ApplyOutcome> ApplyEndOfFill(ApplyBatch& batch, LogIndex index, const RegionCommand& command);
+
   // membership.cc
   void AdoptConf(LogIndex since);
   bool SenderIsKnown(const StoreLife& from, const raft::Message& message);
@@ -417,6 +443,7 @@ class Peer final : public Leadership {
   LogIndex conf_since_;
   SplitProgress split_;
   MergeState merge_;
+  FillState fill_;
   PeerRoutes routes_;
   uint8_t periodic_kinds_ = 0;  ///< One bit for each RegionCommandKind that ProposePeriodic has under way.
   bool announced_ = false;      ///< The listener knows of this leadership.
@@ -426,7 +453,6 @@ class Peer final : public Leadership {
   FollowerWatch followers_;
 
   bool installing_ = false;
-  std::shared_ptr<const Fences> fences_before_batch_;  ///< While a batch is pending, the machine is ahead of the rows.
   bool stopped_ = false;
   raft::RaftView last_view_;
 };

@@ -1,5 +1,7 @@
 #include "raft/region/proposals.h"
 
+#include <algorithm>
+
 #include "raft/region/log/entry.h"
 #include "runtime/base/assert.h"
 #include "runtime/base/error_site.h"
@@ -46,6 +48,12 @@ void Proposals::AddShell(const RegionCommand& command, Done done) {
               .added = clock_.Now()});
   SetWaitingBytes(waiting_bytes_.used() + waiting_.back().command.size());
   StopGathering();
+}
+
+void Proposals::Release(const RegionCommand& command, Done done) {
+  held_ = false;
+  AddShell(command, std::move(done));
+  std::rotate(waiting_.begin(), waiting_.end() - 1, waiting_.end());
 }
 
 /// Where the entry that begins with waiting_[first] ends.
@@ -171,6 +179,7 @@ void Proposals::RefuseWaiting(const Status& why) {
 
 void Proposals::Abandon(const Status& in_log, const Status& not_in_log) {
   splitting_ = false;
+  held_ = false;
   is_due_ = false;
   RefuseWaiting(not_in_log);
   boost::container::deque<InLog> abandoned;

@@ -37,9 +37,14 @@ class Proposals {
   void Add(uint64_t version, Bytes command, Done done);
   /// A command of the shell's own; its entry holds nothing else.
   void AddShell(const RegionCommand& command, Done done);
+  /// Keeps all commands out of the log until Release, or until the leadership ends.
+  void Hold() { held_ = true; }
+  /// Ends the hold. `command` goes into the log before those that have waited.
+  void Release(const RegionCommand& command, Done done);
+  bool held() const { return held_; }
   /// Whether Flush has something to do.
   bool MayFlush(const raft::Raft& raft) const {
-    return !waiting_.empty() && !splitting_ && raft.HasRoomFor(room_needed_);
+    return !waiting_.empty() && !splitting_ && !held_ && raft.HasRoomFor(room_needed_);
   }
   bool has_waiting() const { return !waiting_.empty(); }
   /// Whether the commands that wait should go on waiting for the entry before them, so that more share the next. They
@@ -49,7 +54,7 @@ class Proposals {
   }
   void StopGathering() { is_due_ = !waiting_.empty(); }
   /// Whether any command waits or stands in the log without its outcome.
-  bool any() const { return !waiting_.empty() || !in_log_.empty() || splitting_; }
+  bool any() const { return !waiting_.empty() || !in_log_.empty() || splitting_ || held_; }
   /// A split, or a step of a merge, stands in the log and is not applied.
   bool splitting() const { return splitting_; }
 
@@ -86,7 +91,7 @@ class Proposals {
     Instant proposed = {};
   };
 
-  bool blocked() const { return !waiting_.empty() && (room_needed_ > 0 || splitting_); }
+  bool blocked() const { return !waiting_.empty() && (room_needed_ > 0 || splitting_ || held_); }
   void SetWaitingBytes(uint64_t bytes);
   size_t PackFrom(size_t first) const;
   Status Propose(raft::Raft& raft, uint64_t version, size_t first, size_t end);
@@ -101,6 +106,7 @@ class Proposals {
   boost::container::deque<InLog> in_log_;
   size_t room_needed_ = 0;  ///< Bytes of the entry that did not fit at the last Flush.
   bool splitting_ = false;
+  bool held_ = false;
   bool commits_are_fast_ = false;
   bool is_due_ = false;
   LogIndex split_at_;

@@ -30,7 +30,7 @@ void Peer::Wake(WakeCause cause) {
 /// Whether nothing is under way here. Everybody needs the placement driver all the time: it never sleeps.
 bool Peer::IsIdle() const {
   if (region_id() == kPdRegion || stopped_ || installing_ || hash_check_.hashing() || !SplitSettled()) return false;
-  if (merge_.role != MergeRole::kNone) return false;
+  if (merge_.role != MergeRole::kNone || fill_.importing || fill_.unsealed || OwesEndOfFill()) return false;
   if (apply_queue_.has_entries() || !settled() || proposals_.any() || reads_.any()) return false;
   std::vector<PeerId> absent;
   for (const auto& [peer, life] : routes_.members()) {

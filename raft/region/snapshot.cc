@@ -30,6 +30,7 @@ Status Peer::OnInstalled(const raft::Ready& ready) {
   std::unique_ptr<StateMachine> machine = context_.make_machine(region_id());
   ORRERY_RETURN_IF_ERROR(machine->Load(context_.engine));
   ORRERY_RETURN_IF_ERROR(LoadMerge());
+  ORRERY_RETURN_IF_ERROR(LoadFill());
   machine_ = std::move(machine);
   ORRERY_PROBE(context_.runtime.probes, "region.snapshot.installed");
   record_ = storage_.record();

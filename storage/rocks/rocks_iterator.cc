@@ -36,9 +36,7 @@ RocksIterator::RocksIterator(RocksCore& core, KeyRange range, const rocksdb::Sna
 }
 
 RocksIterator::~RocksIterator() {
-  core_.Inline([&] {
-    source_.reset();
-  });
+  core_.Inline([&] { source_.reset(); });
   --core_.open_iterators;
 }
 

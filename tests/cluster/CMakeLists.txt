@@ -29,7 +29,7 @@ foreach(name IN ITEMS access audit cleanup cluster_page damage half_broken leade
   orrery_test(orrery_${name}_test SOURCES ${name}_test.cc LIBRARIES ${libraries})
 endforeach()
 orrery_test(orrery_cluster_feed_test SOURCES change_log_test.cc feed_cost_test.cc feed_test.cc LIBRARIES ${libraries})
-orrery_test(orrery_cluster_backup_test SOURCES backup_test.cc LIBRARIES ${libraries})
+orrery_test(orrery_cluster_backup_test SOURCES backup_test.cc fill_test.cc LIBRARIES ${libraries})
 orrery_test(orrery_pd_cluster_test
   SOURCES tikv/etcd_cluster_test.cc tikv/pd_deposed_leader_test.cc tikv/pd_methods_test.cc tikv/raw_families_test.cc
     tikv/version_gate_test.cc pd_scale_test.cc caught_up_test.cc pd_members_test.cc

@@ -182,7 +182,8 @@ Status BackupWorkload::RestoreTarget(Step& step, backup::Cluster& cluster, const
       .only = Keyspace(),
       .into = target.keyspace,
       .verify_first = verifies,
-      .region_bytes = 5 * (options().value_bytes + 32) * (step.draw.Chance(0.25) ? 3 : 1000)};
+      .region_bytes = 5 * (options().value_bytes + 32) * (step.draw.Chance(0.25) ? 3 : 1000),
+      .fill_bytes_min = step.draw.Chance(0.8) ? 1U : 0U};
   const bool was_occupied = target.is_intruded && !target.may_be_restored;
   const bool was_tried = std::exchange(target.may_be_restored, true);
   const Status restored = backup::Restore(cluster, repository_, target.manifest, restore).status();

@@ -25,7 +25,8 @@ struct ApplyBatch {
   std::unique_ptr<RowPortions> portions;  ///< Rows that are written in steps before `writes`; null if there are none.
   WriteBatch writes;
   std::vector<AppliedEntry> entries;
-  std::optional<RegionRecord> record;  ///< The region's new record; nullopt if the region is unchanged.
+  std::shared_ptr<const Fences> fences_before;  ///< While the batch is pending, the machine is ahead of the rows.
+  std::optional<RegionRecord> record;           ///< The region's new record; nullopt if the region is unchanged.
   bool conf_changed = false;
   LogIndex conf_since;  ///< If `conf_changed`, the log index from which the new configuration counts.
   LogIndex compact_to;

@@ -14,6 +14,7 @@ Bytes EncodeRegionCommand(const RegionCommand& command) {
   switch (command.kind) {
     case RegionCommandKind::kHashState: break;
     case RegionCommandKind::kVerifyHash: encoder.Varint(command.index.value()).Fixed64(command.hash); break;
+    case RegionCommandKind::kEndFill:
     case RegionCommandKind::kCompactLog: encoder.Varint(command.index.value()); break;
     case RegionCommandKind::kSplit:
       encoder.Varint(command.version).Varint(command.parts.size());
@@ -41,6 +42,7 @@ Result<RegionCommand> DecodeRegionCommand(ByteView bytes) {
       command.index = LogIndex(decoder.Varint());
       command.hash = decoder.Fixed64();
       break;
+    case RegionCommandKind::kEndFill:
     case RegionCommandKind::kCompactLog: command.index = LogIndex(decoder.Varint()); break;
     case RegionCommandKind::kSplit: {
       command.version = decoder.Varint();

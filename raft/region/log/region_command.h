@@ -18,6 +18,8 @@ enum class RegionCommandKind : uint8_t {
   kCompactLog = 3,  ///< index: the log up to there may go.
   kSplit = 4,       ///< version, parts
   kMerge = 5,       ///< version, merge_step, merge. Needs cluster version 2.
+  /// index: if that is the entry before this one, it seals a fill (fill.h). Needs cluster version 5.
+  kEndFill = 7,
 };
 
 /// A new region that takes the front of the range that is left: up to `end`.

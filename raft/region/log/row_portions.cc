@@ -26,6 +26,10 @@ class SharedSnapshot final : public EngineSnapshot {
 
 }  // namespace
 
+std::unique_ptr<EngineSnapshot> ShareSnapshot(std::shared_ptr<EngineSnapshot> state) {
+  return std::make_unique<SharedSnapshot>(std::move(state));
+}
+
 size_t WorkOfRows(size_t rows, size_t bytes) {
   constexpr size_t kRowUnits = 2;
   return rows * kRowUnits + WorkOfBytes(bytes);
@@ -52,7 +56,7 @@ Status RowPortions::WriteNext(Committer& committer) {
 }
 
 std::unique_ptr<EngineSnapshot> RowPortions::StateBefore() const {
-  return std::make_unique<SharedSnapshot>(before_);
+  return ShareSnapshot(before_);
 }
 
 }  // namespace orrery

@@ -38,6 +38,9 @@ class RowPortions {
   bool has_more_ = true;
 };
 
+/// Returns a snapshot that reads `state`, and keeps it alive.
+std::unique_ptr<EngineSnapshot> ShareSnapshot(std::shared_ptr<EngineSnapshot> state);
+
 /// Returns the units of work (long_work.h) for writing `rows` rows with a total size of `bytes`.
 size_t WorkOfRows(size_t rows, size_t bytes);
 

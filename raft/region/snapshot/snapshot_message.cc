@@ -4,6 +4,7 @@ namespace orrery {
 namespace {
 
 constexpr uint8_t kVersion = 2;
+constexpr uint8_t kFillVersion = 3;
 
 bool NamesItsState(const SnapshotMessage& message) {
   return message.kind == SnapshotMessageKind::kChunk || message.sequence == 0;
@@ -15,7 +16,8 @@ Bytes EncodeSnapshotMessage(const SnapshotMessage& message) {
   Bytes bytes;
   bytes.reserve(128 + message.install.size() + message.chunk.size());
   Encoder encoder(bytes);
-  encoder.Fixed8(kVersion).Fixed8(static_cast<uint8_t>(message.kind)).Fixed64(message.cluster.value());
+  encoder.Fixed8(message.is_fill ? kFillVersion : kVersion);
+  encoder.Fixed8(static_cast<uint8_t>(message.kind)).Fixed64(message.cluster.value());
   EncodeLife(message.from, encoder);
   EncodeLife(message.to, encoder);
   encoder.Varint(message.region.value()).Fixed64(message.stream).Varint(message.sequence);
@@ -37,10 +39,11 @@ Bytes EncodeSnapshotMessage(const SnapshotMessage& message) {
 Result<SnapshotMessage> DecodeSnapshotMessage(ByteView bytes) {
   Decoder decoder(bytes);
   const uint8_t version = decoder.Fixed8();
-  if (decoder.ok() && version != kVersion) {
+  if (decoder.ok() && version != kVersion && version != kFillVersion) {
     return Status(StatusCode::kVersionMismatch, "snapshot message has format " + std::to_string(version));
   }
   SnapshotMessage message;
+  message.is_fill = version == kFillVersion;
   message.kind = static_cast<SnapshotMessageKind>(decoder.Fixed8());
   message.cluster = ClusterId(decoder.Fixed64());
   message.from = DecodeLife(decoder);

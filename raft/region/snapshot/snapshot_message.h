@@ -9,7 +9,7 @@
 namespace orrery {
 
 /// A message of Channel::kSnapshot. The sender streams chunks (storage's checksummed format) with a window; the
-/// receiver acknowledges each with the number it has taken. Format version 2.
+/// receiver acknowledges each with the number it has taken. Format version 2, or 3 for a fill.
 enum class SnapshotMessageKind : uint8_t {
   kChunk = 1,   ///< sequence, install (the Raft message to step when all is there), region, chunk
   kTaken = 2,   ///< sequence: how many messages are taken; complete: all of them, and Raft was told.
@@ -36,6 +36,8 @@ struct SnapshotMessage {
   ByteView install;       ///< kChunk: an encoded raft::Message that holds InstallSnapshot.
   Region state_of;        ///< kChunk: the region as of that state, without members: the message names them.
   ByteView chunk;         ///< kChunk
+  /// True if the stream is a fill (fills.h), whose keys are those of `state_of`. Needs cluster version 5.
+  bool is_fill = false;
 };
 
 Bytes EncodeSnapshotMessage(const SnapshotMessage& message);

@@ -30,8 +30,14 @@ Result<raft::Message> DecodeInstall(ByteView bytes) {
 }  // namespace
 
 SnapshotReceiver::SnapshotReceiver(Runtime& runtime, Engine& engine, const RegionOptions& options, ClusterId cluster,
-                                   StoreLife self, Listener& listener)
-    : runtime_(runtime), engine_(engine), options_(options), cluster_(cluster), self_(self), listener_(listener) {}
+                                   StoreLife self, Listener& listener, BeginFill begin_fill)
+    : runtime_(runtime),
+      engine_(engine),
+      options_(options),
+      cluster_(cluster),
+      self_(self),
+      listener_(listener),
+      begin_fill_(std::move(begin_fill)) {}
 
 SnapshotReceiver::~SnapshotReceiver() {
   for (auto& [region, incoming] : incoming_) incoming->fiber.Reset();
@@ -102,7 +108,8 @@ void SnapshotReceiver::Begin(const SnapshotMessage& message, raft::Message insta
 
 void SnapshotReceiver::Run(RegionId region, Incoming& incoming) {
   const std::vector<KeyRange> ranges = AllRows(region, incoming.keys.begin, incoming.keys.end);
-  Result<std::unique_ptr<RangeImport>> import = engine_.BeginImport(ImportKey(region), ranges);
+  Result<std::unique_ptr<RangeImport>> import =
+      begin_fill_ ? begin_fill_(region, incoming.keys) : engine_.BeginImport(ImportKey(region), ranges);
   if (!import.ok()) {
     ORRERY_LOG(runtime_.log, LogLevel::kError, "snapshot", "{}", import.status().ToString());
     return Finish(region, incoming);
@@ -118,6 +125,7 @@ void SnapshotReceiver::Run(RegionId region, Incoming& incoming) {
       if (!StageOne(region, incoming)) return Finish(region, incoming);
     }
   }
+  if (begin_fill_) Finish(region, incoming);
 }
 
 /// Suspends.
@@ -209,7 +217,8 @@ void SnapshotReceiver::Answer(const SnapshotMessage& message, SnapshotMessageKin
                                .region = message.region,
                                .stream = message.stream,
                                .sequence = taken,
-                               .complete = complete};
+                               .complete = complete,
+                               .is_fill = begin_fill_ != nullptr};
   runtime_.network.Send(Endpoint{NodeIdOf(message.from.store)}, Channel::kSnapshot, EncodeSnapshotMessage(answer));
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -29,8 +30,12 @@ class SnapshotReceiver {
     virtual void OnStaged(RegionId region, const StoreLife& from, const raft::Message& install) = 0;
   };
 
+  /// Makes the import for the keys of a fill, which is done when that import is complete. It may suspend.
+  using BeginFill = std::function<Result<std::unique_ptr<RangeImport>>(RegionId, const KeyRange&)>;
+
+  /// With `begin_fill`, it receives fills instead of snapshots.
   SnapshotReceiver(Runtime& runtime, Engine& engine, const RegionOptions& options, ClusterId cluster, StoreLife self,
-                   Listener& listener);
+                   Listener& listener, BeginFill begin_fill = {});
   ~SnapshotReceiver();
 
   /// kChunk, kPart or kProbe, as it came. Does not suspend.
@@ -78,6 +83,7 @@ class SnapshotReceiver {
   ClusterId cluster_;
   StoreLife self_;
   Listener& listener_;
+  BeginFill begin_fill_;
   std::map<RegionId, std::unique_ptr<Incoming>> incoming_;
   std::vector<std::unique_ptr<Incoming>> finished_;  ///< Their fibers have ended, or are about to.
 };

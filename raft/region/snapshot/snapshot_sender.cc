@@ -67,8 +67,8 @@ bool SnapshotSender::TryBegin(SnapshotToSend snapshot) {
 void SnapshotSender::Run(uint64_t id, Stream& stream) {
   const RegionId region = stream.snapshot.region;
   const PeerId peer = stream.snapshot.peer;
-  ORRERY_LOG(runtime_.log, LogLevel::kInfo, "snapshot", "region {}: sending to peer {} on store {}", region.value(),
-             peer.value(), stream.snapshot.to.store.value());
+  ORRERY_LOG(runtime_.log, LogLevel::kInfo, "snapshot", "region {}: {} peer {} on store {}", region.value(),
+             stream.snapshot.is_fill() ? "filling" : "sending to", peer.value(), stream.snapshot.to.store.value());
   RangeExport source(std::move(stream.snapshot.state), std::move(stream.snapshot.ranges),
                      RangeExport::Options{.chunk_bytes = options_.snapshot_chunk_bytes, .probes = &runtime_.probes});
   stream.last_progress = runtime_.clock.Now();
@@ -76,6 +76,11 @@ void SnapshotSender::Run(uint64_t id, Stream& stream) {
   while (going && !stream.complete) going = Fill(id, stream, source) && AwaitProgress(id, stream);
   stream.outcome.delivered = stream.complete;
   const Outcome outcome = stream.outcome;
+  if (stream.snapshot.is_fill()) {
+    stream.snapshot.on_fill_end(outcome.delivered);
+    streams_.erase(id);
+    return;
+  }
   if (!outcome.delivered) ORRERY_PROBE(runtime_.probes, "region.snapshot.send_failed");
   NoteEnd(stream);
   streams_.erase(id);
@@ -99,7 +104,8 @@ bool SnapshotSender::Fill(uint64_t id, Stream& stream, RangeExport& source) {
   while (!stream.exhausted && !stream.refused && !stream.recovering() &&
          stream.window.size() < options_.snapshot_window_chunks) {
     if (stream.chunk_sent == stream.chunk.size()) {
-      Result<std::optional<Bytes>> chunk = source.NextChunk();
+      Result<std::optional<Bytes>> chunk =
+          stream.snapshot.is_fill() ? stream.snapshot.next_fill_chunk() : source.NextChunk();
       if (!chunk.ok()) {
         stream.outcome.read = chunk.status().Wrap("sending region " + ToString(stream.snapshot.region));
         return false;
@@ -130,7 +136,8 @@ void SnapshotSender::SendNext(uint64_t id, Stream& stream) {
                                 .sequence = stream.sent++,
                                 .install = stream.snapshot.install,
                                 .state_of = stream.snapshot.state_of,
-                                .chunk = ByteView(stream.chunk).substr(stream.chunk_sent, bytes)};
+                                .chunk = ByteView(stream.chunk).substr(stream.chunk_sent, bytes),
+                                .is_fill = stream.snapshot.is_fill()};
   stream.chunk_sent += bytes;
   stream.outcome.chunk_bytes += bytes;
   stream.window.push_back(
@@ -180,7 +187,8 @@ void SnapshotSender::Probe(uint64_t id, Stream& stream) {
                                                          .to = stream.snapshot.to,
                                                          .region = stream.snapshot.region,
                                                          .stream = id,
-                                                         .sequence = stream.sent})});
+                                                         .sequence = stream.sent,
+                                                         .is_fill = stream.snapshot.is_fill()})});
 }
 
 void SnapshotSender::ResendWindow(Stream& stream) {

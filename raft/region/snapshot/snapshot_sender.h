@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "raft/region/snapshot/snapshot_message.h"
@@ -29,6 +30,11 @@ struct SnapshotToSend {
   std::unique_ptr<EngineSnapshot> state;
   std::vector<KeyRange> ranges;
   bool in_parts = false;  ///< The receiver accepts SnapshotMessageKind::kPart and kProbe.
+  /// Set only for a fill, which has no `state`. It gives the chunks as RangeExport::NextChunk does, and may suspend.
+  std::function<Result<std::optional<Bytes>>()> next_fill_chunk = {};
+  std::function<void(bool delivered)> on_fill_end = {};  ///< For a fill, it is called instead of SnapshotSender::Done.
+
+  bool is_fill() const { return next_fill_chunk != nullptr; }
 };
 
 /// Streams snapshots to other stores, a few at a time, each with a window of unacknowledged chunks. An answer that

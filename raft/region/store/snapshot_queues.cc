@@ -40,7 +40,7 @@ void SnapshotQueues::BeginSends() {
   for (auto& [region, message] : wanted) {
     Peer* peer = store_.Find(region);
     if (peer == nullptr || !peer->is_leader() || peer->term() != message.term) continue;
-    if (peer->applies_in_portions()) {
+    if (!peer->settled() && peer->applies_in_portions()) {
       // Its readers see a state that was pinned without the deferred rows.
       ORRERY_PROBE(parts_.runtime.probes, "region.snapshot.awaits_portions");
       postponed_.emplace_back(region, std::move(message));

@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "raft/region/snapshot/fills.h"
 #include "raft/region/snapshot/snapshot_sender.h"
 #include "raft/region/store/inbox.h"
 
@@ -37,6 +38,7 @@ class SnapshotQueues {
   /// exactly what the replicas have applied.
   void BeginSends();
   void OnAnswer(const SnapshotMessage& message) { sender_.OnAnswer(message); }
+  Fills& fills() { return fills_; }
 
  private:
   using Requests = std::vector<std::pair<RegionId, raft::Message>>;
@@ -50,6 +52,7 @@ class SnapshotQueues {
   Requests wanted_;
   Requests postponed_;  ///< These wait until their region has written the last portion of a batch.
   SnapshotSender sender_;
+  Fills fills_{store_};
 };
 
 }  // namespace orrery

@@ -122,6 +122,7 @@ class Store final : private RaftTransport::Listener,
   uint64_t turns() const { return turns_; }
   LogRoom& log_room() { return log_room_; }
   ChangedRegions& changed_regions() { return changed_regions_; }
+  Fills& fills() { return snapshots_.fills(); }
   const SyncedRegions& synced_regions() const { return synced_regions_; }
 
  private:
@@ -141,6 +142,7 @@ class Store final : private RaftTransport::Listener,
   void WantSnapshotSent(Peer& peer, const raft::Message& request) override { snapshots_.WantSent(peer, request); }
   void WantFetched(Peer& peer, const OldEntries::Wish& wish) override;
   void WantInstalled(Peer& peer, raft::Ready ready) override;
+  void WantImportRun(Peer& peer, std::function<void()> import) override;
   void WantDestroyed(Peer& peer) override;
   bool WantStateHashed(Peer& peer, LogIndex index, Bytes replicated_extras,
                        std::unique_ptr<EngineSnapshot> snapshot) override;

@@ -18,7 +18,7 @@ void Store::WantDestroyed(Peer& peer) {
 void Store::DestroyPeers() {
   for (const RegionId region : removals_.TakeWanted()) {
     const Peer* peer = Find(region);
-    if (peer == nullptr || peer->installing()) continue;  // Told again later.
+    if (peer == nullptr || peer->installing() || peer->fill().importing) continue;  // Told again later.
     if (removals_.WasMerged(region)) {
       DestroyMerged(region);
     } else if (!peer->stopped()) {  // Else its target's snapshot is taking its place.

@@ -174,10 +174,10 @@ void Store::DispatchSnapshot(Bytes bytes) {
   }
   if (message->kind == SnapshotMessageKind::kChunk || message->kind == SnapshotMessageKind::kPart ||
       message->kind == SnapshotMessageKind::kProbe) {
-    if (HasRoom(Find(message->region), {.bytes = bytes.size(), .is_snapshot = true}))
-      receiver_.OnChunk(std::move(bytes));
+    if (!HasRoom(Find(message->region), {.bytes = bytes.size(), .is_snapshot = true})) return;
+    message->is_fill ? fills().OnChunk(std::move(bytes)) : receiver_.OnChunk(std::move(bytes));
   } else {
-    snapshots_.OnAnswer(message.value());
+    message->is_fill ? fills().OnAnswer(*message) : snapshots_.OnAnswer(*message);
   }
 }
 

@@ -70,7 +70,7 @@ void Store::StepStaged() {
     // Raft must not accept what is no longer there to be installed.
     const raft::SnapshotMeta& meta = std::get<raft::InstallSnapshot>(snapshot.install.body).meta;
     if (!receiver_.HasStaged(snapshot.region, meta.index, meta.term)) continue;
-    if (!MayInstall(*peer, receiver_.StagedKeys(snapshot.region))) {
+    if (peer->fill().importing || !MayInstall(*peer, receiver_.StagedKeys(snapshot.region))) {
       ORRERY_PROBE(parts_.runtime.probes, "region.snapshot.outdated_range");
       receiver_.Drop(snapshot.region);
       continue;
@@ -100,6 +100,10 @@ void Store::WantInstalled(Peer& peer, raft::Ready ready) {
   }
   helpers_.Run(FiberName("install", region.value()),
                [this, region, shared, absorbed] { Install(region, *shared, absorbed); });
+}
+
+void Store::WantImportRun(Peer& peer, std::function<void()> import) {
+  helpers_.Run(FiberName("import", peer.region_id().value()), std::move(import));
 }
 
 /// The replica rests meanwhile: nothing of it is collected or applied.
@@ -168,7 +172,7 @@ void Store::HashInBackground(const Hashed& what, const std::vector<KeyRange>& ro
 Result<Store::Checksum> Store::ComputeChecksum(RegionId region) {
   Peer* peer = Find(region);
   if (peer == nullptr) return Status(StatusCode::kNotMember, "no replica of region " + ToString(region) + " here");
-  if (!peer->settled() || peer->installing()) {
+  if (!peer->settled() || peer->installing() || peer->fill().importing || peer->fill().unsealed) {
     return Status(StatusCode::kBusy, "the replica is between two states");
   }
   if (checksums_ >= kChecksumsMax) return Status(StatusCode::kBusy, "too many checksums are under way");

@@ -33,6 +33,8 @@ Result<RegionRecord> RecordOf(LogStore& logs, RegionId region) {
   return DecodeRegionRecord(logs.Find(region)->Record(GroupRecord::kRegionState));
 }
 
+}  // namespace
+
 /// Imports nothing into the range, unless it is empty already.
 Status ClearRange(Engine& engine, ByteView begin, ByteView end) {
   ORRERY_ASSERT(end.empty() || begin < end);
@@ -50,8 +52,6 @@ Status ClearRange(Engine& engine, ByteView begin, ByteView end) {
   ORRERY_RETURN_IF_ERROR(import->AddChunk(SnapshotChunkBuilder(0, 0).Finish(true)));
   return import->Finish(WriteBatch());
 }
-
-}  // namespace
 
 Status RemoveReplicas(StoreDirectory& directory, const Plan& plan, const std::set<RegionId>& staying) {
   LogStore& logs = directory.logs();

@@ -6,8 +6,9 @@
 #include "server/offline/recovery/plan.h"
 
 namespace orrery {
+class Engine;
 class StoreDirectory;
-}
+}  // namespace orrery
 
 /// The steps of ApplyPlan that remove things. Each may be repeated after a crash. Errors are kCorruption and those of
 /// the engine. All suspend.
@@ -16,6 +17,9 @@ namespace orrery::recovery {
 /// Removes the logs and state machines of all regions but `staying` and the placement driver's, and writes the
 /// tombstones. Durable on return, with everything before it.
 Status RemoveReplicas(StoreDirectory& directory, const Plan& plan, const std::set<RegionId>& staying);
+
+/// Deletes all rows in [begin, end). An empty `end` is the end of all keys. Durable on return.
+Status ClearRange(Engine& engine, ByteView begin, ByteView end);
 
 /// Deletes all rows outside the ranges of these replicas. Durable on return.
 Status ClearOtherRows(StoreDirectory& directory, const std::set<RegionId>& holders);

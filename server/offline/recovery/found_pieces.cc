@@ -9,6 +9,7 @@
 #include "runtime/base/assert.h"
 #include "runtime/base/probe.h"
 #include "runtime/base/tunable_size.h"
+#include "server/offline/recovery/clean_up.h"
 #include "server/offline/recovery/log_replay.h"
 #include "storage/store_directory.h"
 
@@ -64,9 +65,10 @@ Status ReplayRows(StoreDirectory& directory, Probes& probes, std::span<const Pie
     machine.Absorb(source, index, version, unused);
     return Status::Ok();
   };
+  const auto drop = [&](const KeySpan& keys) { return ClearRange(directory.engine(), keys.begin, keys.end); };
   ORRERY_RETURN_IF_ERROR(machine.Load(directory.engine()));
-  ORRERY_ASSIGN_OR_RETURN(const Replica replica,
-                          ReplayLog(directory, pieces.front()->source, {.on_command = apply, .on_absorb = absorb}));
+  const ReplayListener listener{.on_command = apply, .on_absorb = absorb, .on_unsealed = drop};
+  ORRERY_ASSIGN_OR_RETURN(const Replica replica, ReplayLog(directory, pieces.front()->source, listener));
   if (replica.parts.size() > 1) ORRERY_PROBE(probes, "recovery.apply.split_replayed");
   if (replica.last_index > replica.commit) ORRERY_PROBE(probes, "recovery.apply.beyond_commit");
   return rows.empty() ? Status::Ok() : directory.committer().Commit(rows, Durability::kBuffered);

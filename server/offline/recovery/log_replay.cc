@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "raft/core/codec.h"
+#include "raft/region/fill.h"
 #include "raft/region/log/entry.h"
 #include "raft/region/log/group_storage.h"
 #include "raft/region/region_keys.h"
@@ -49,6 +50,7 @@ class LogWalk {
   Result<Replica> Run() {
     ORRERY_RETURN_IF_ERROR(Load());
     if (!replica_.initialised()) return replica_;
+    if (listener_.on_unsealed) ORRERY_RETURN_IF_ERROR(ReportUnsealed());
     while (!stopped_ && replica_.last_index < storage_.LastIndex()) {
       std::vector<raft::Entry> entries;
       ORRERY_RETURN_IF_ERROR(
@@ -91,6 +93,16 @@ class LogWalk {
     ORRERY_ASSIGN_OR_RETURN(merge_, DecodeMergeState(*row));
     replica_.reshaping = true;
     return Status::Ok();
+  }
+
+  Status ReportUnsealed() {
+    ORRERY_ASSIGN_OR_RETURN(const std::optional<KeySpan> keys, ReadFillMark(directory_.engine(), id_));
+    if (!keys) return Status::Ok();
+    std::vector<raft::Entry> entries;
+    if (const LogIndex next = replica_.last_index.Next(); next <= storage_.LastIndex()) {
+      ORRERY_RETURN_IF_ERROR(storage_.Entries(next, next.Next(), kReadBytes.Get(), entries));
+    }
+    return !entries.empty() && SealsFill(entries.front()) ? Status::Ok() : listener_.on_unsealed(*keys);
   }
 
   Status Step(const raft::Entry& entry) {

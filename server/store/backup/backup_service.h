@@ -4,6 +4,7 @@
 #include "api/proto/backuppb.pb.h"
 #include "api/service.h"
 #include "runtime/fiber/task_group.h"
+#include "server/store/backup/fill_sessions.h"
 #include "server/store/backup/raw_pins.h"
 #include "server/store/request_controls.h"
 
@@ -73,6 +74,7 @@ class BackupService {
 
   Parts parts_;
   RawPins pins_;
+  FillSessions fills_{parts_.store, parts_.leaders};
   uint64_t served_ = 0;  ///< The number of requests so far, which numbers their fibers.
   TaskGroup requests_;
   TaskGroup region_requests_;

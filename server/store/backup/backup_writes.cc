@@ -140,6 +140,18 @@ Status BackupService::Ingest(const backuppb::IngestRequest& request, Deadline de
   const bool has_families = Has(parts_.gate.prepared_version(), Feature::kRawFamilies);
   ORRERY_ASSIGN_OR_RETURN(const std::vector<RowChange> ingested,
                           RowsToIngest(request.rows(), turn.snapshot().region(), fence, has_families));
+  if (request.has_fill()) {
+    ORRERY_RETURN_IF_ERROR(parts_.gate.Require(Feature::kFills, "filling a region"));
+    const backuppb::FillStep& step = request.fill();
+    ORRERY_ASSIGN_OR_RETURN(const KeySpan keys, Clip(turn.snapshot().region(), step.begin(), step.end()));
+    if (keys.end != step.end()) return Status(StatusCode::kEpochNotMatch, "the region does not hold the whole range");
+    const bool has_one_keyspace =
+        keys.begin.size() >= kRowPrefixBytes && keys.end.starts_with(ByteView(keys.begin).substr(0, kRowPrefixBytes));
+    if (!has_one_keyspace || !Covers(fence, keys.begin, keys.end)) {
+      return InvalidIngest("a fill must lie in one keyspace and one of the job's ranges");
+    }
+    return fills_.Take(step, ingested, turn.snapshot(), fence);
+  }
   const Status applied = turn.ApplyForJob(fence, FencePhase::kFilling, ingested);
   if (applied.code() == StatusCode::kConflict) ORRERY_PROBE(parts_.runtime.probes, "server.backup.late_ingest");
   ORRERY_RETURN_IF_ERROR(applied);
