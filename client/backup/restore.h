@@ -26,7 +26,7 @@ struct RestoreOptions {
   /// The target is split in advance into regions of about this size. 0 means half of the cluster's `split_bytes`.
   uint64_t region_bytes = 0;
   /// From cluster version 5 on, a region that gets at least this many bytes imports them as table files. Fewer go
-  /// through its Raft log. 0 means the default of 8 MiB.
+  /// through its Raft log. 0 means the default of 2 MiB.
   uint64_t fill_bytes_min = 0;
   /// Called with messages for the person who runs the restore. Must not suspend. May be empty.
   std::function<void(const std::string&)> notice = {};
