@@ -116,7 +116,7 @@ void Peer::RunImport(std::function<Status()> work) {
   if (fill_.before == nullptr) {
     // The state may be sent as a snapshot, which needs the deferred rows.
     if (const Status shown = context_.engine.Reveal(MachineRows(region_id())); !shown.ok()) return StopStore(shown);
-    fill_.before = context_.engine.TakeSnapshot();
+    fill_.before = AppliedState();
   }
   fill_.importing = true;
   host_.WantImportRun(*this, [this, work = std::move(work)] {
