@@ -135,8 +135,11 @@ class Release:
                 raise Failure(f"{path.name} is missing: run `ci/release {step} {self.tag}`")
         if (self.folder / CHECKSUMS).read_text() != self.checksums():
             raise Failure(f"the files have changed since {CHECKSUMS} was written: run `ci/release checksums {self.tag}`")
-        if capture(["gh", "release", "view", self.tag]).exit_code == 0:
+        view = capture(["gh", "release", "view", self.tag])
+        if view.exit_code == 0:
             raise Failure(f"{self.tag} is already released, and its files must not change: release another version")
+        if "release not found" not in view.errors.splitlines():
+            raise Failure(f"GitHub does not say whether {self.tag} is released, so nothing is uploaded: {view.errors.strip()}")
         image = f"{self.registry}/orrery:{self.version}"
         must(["skopeo", "copy", f"docker-archive:{self.image}", f"docker://{image}"], "pushing the image")
         must([helm_program(), "push", self.chart, f"oci://{self.registry}/charts"], "pushing the chart")

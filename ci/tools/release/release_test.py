@@ -28,7 +28,7 @@ if words[0] == "package":
 """
 GH = """
 if words[1] == "view":
-    sys.exit(not (folder / "released").exists())
+    sys.exit(os.environ.get("GH_ERROR") or (0 if (folder / "released").exists() else "release not found"))
 (folder / "released").touch()
 """
 
@@ -76,6 +76,10 @@ class Release(unittest.TestCase):
         self.step("checksums")
         self.assertEqual(capture(["sha256sum", "--check", "SHA256SUMS"], cwd=self.files).output.count(": OK"), 4)
         self.assertEqual([call[:2] for call in self.project.take_calls()], [["helm", "package"]])
+
+        for error in ("HTTP 502: Bad Gateway", "HTTP 404: Not Found", "gh: To use GitHub CLI, set the GH_TOKEN variable"):
+            self.step("publish", f"nothing is uploaded: {error}", GH_ERROR=error)
+            self.assertEqual([call[:3] for call in self.project.take_calls()], [["gh", "release", "view"]])
 
         self.step("publish")
         _, image, chart, release = self.project.take_calls()
