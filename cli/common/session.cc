@@ -256,7 +256,7 @@ int RunAtEndpoints(const SessionOptions& options, const EndpointsCommand& body) 
 
 void AddSessionOptions(CLI::App& command, SessionOptions& options) {
   options.config_path = DefaultClusterFile();
-  if (EnvironmentValue(kConfigVariable).empty()) options.endpoints = EnvironmentValue(kJoinVariable);
+  if (!EnvironmentNamesClusterFile()) options.endpoints = EnvironmentValue(kJoinVariable);
   options.certificates = EnvironmentValue(kCertificatesVariable);
   CLI::Option* file =
       command.add_option("-c,--config", options.config_path, "The cluster file (default: ORRERY_CONFIG)")

@@ -244,7 +244,7 @@ Result<StoreSettings> LoadStoreSettings(const StoreArguments& given) {
   StoreSettings settings{.arguments = given, .join = {}, .cluster = {}};
   StoreArguments& arguments = settings.arguments;
   const bool joins = Joins(given);
-  const bool has_file = !joins || given.has_config_flag || !EnvironmentValue(kConfigVariable).empty();
+  const bool has_file = !joins || given.has_config_flag || EnvironmentNamesClusterFile();
   int default_port = kDefaultStorePort;
   if (has_file) {
     ORRERY_ASSIGN_OR_RETURN(settings.cluster, LoadClusterFile(given.config_path));

@@ -117,6 +117,10 @@ class Manual(JoiningCase):
         return re.sub(r"\bdb(\d)\.db\.example", lambda name: self.hosts[int(name[1]) - 1], command)
 
     def test_eight_commands_make_a_secure_cluster(self):
+        """They run under the variables of the container image, which has no cluster file."""
+        image = " ".join(re.findall(r"(?m)^ENV (.*)", (ROOT / "deploy" / "container" / "Containerfile").read_text()))
+        variables = dict(word.split("=", 1) for word in shlex.split(image))
+        variables = {name: value for name, value in variables.items() if not os.path.exists(value)}  # This machine may have one.
         blocks = [[step.command for step in tutorial.steps(f"```sh\n{code}```")]
                   for _, code in pages.blocks(section("Create a cluster"), "sh")]
         certificates, on_each_machine, founding, trial = blocks
@@ -127,12 +131,13 @@ class Manual(JoiningCase):
 
         def on_workstation(commands):
             script = "\n".join([WORKSTATION, *map(self.typed, commands)])
-            return must(["bash", "-e", "-c", script], "the manual", 4 * PATIENCE_SECONDS, cwd=self.folder, env=ENVIRONMENT)
+            return must(["bash", "-e", "-c", script], "the manual", 4 * PATIENCE_SECONDS, cwd=self.folder,
+                        env=ENVIRONMENT | variables)
 
         def on_machine(machine):
             *first, last = map(self.typed, on_each_machine)
             script = "\n".join([f"hostname() {{ echo {self.hosts[machine]}; }}", *first, f"exec {last}"])
-            self.launch(machine, ["bash", "-e", "-c", script], cwd=homes[machine])
+            self.launch(machine, ["bash", "-e", "-c", script], cwd=homes[machine], **variables)
 
         on_workstation(certificates)
         self.assertEqual(sorted(os.listdir(homes[0] / "certs")), ["ca.pem", "store-any.key", "store-any.pem"])
