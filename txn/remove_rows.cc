@@ -100,10 +100,15 @@ Status DropKeyspace(Leaders& leaders, Turn& turn, Keyspace keyspace, Deadline de
   ORRERY_ASSIGN_OR_RETURN(const bool has_versions, HasRows(turn.snapshot(), versions.begin, versions.end));
   if (!has_versions) return turn.ChangeFence(change);
   // As in EraseForFeeds. The feeds of the keyspace have ended, and those of all keys cover its first one.
+  // Only the holder of a key's latch may lock it, and a repeated request may be here at the same time.
+  ORRERY_ASSIGN_OR_RETURN(Turn latched, leaders.Begin(region.id, {versions.begin}, deadline));
+  if (latched.snapshot().region().epoch.version != region.epoch.version) {
+    return {StatusCode::kEpochNotMatch, ToString(region) + " has changed"};
+  }
   ORRERY_RETURN_IF_ERROR(leaders.TakeTimestamp(deadline).status());
   change.commit = leaders.lock_table().largest_read().Next();
   const LockTable::Hold in_memory = leaders.lock_table().Lock({versions.begin}, change.commit);
-  return turn.ChangeFence(change);
+  return latched.ChangeFence(change);
 }
 
 Result<bool> HasRows(const RegionSnapshot& snapshot, ByteView begin, ByteView end) {

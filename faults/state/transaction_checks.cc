@@ -131,11 +131,11 @@ void CheckTransactions(const Inspection& at) {
   const size_t requests = CountTransactionalWork(at);
   const bool collects = collector && !WaitsIn(collector->loop_, "next round");
   at.rules.About(at.store);
-  at.rules.Held("latches", leaders.latches_.keys(), requests + (collects ? 1 : 0));
-  // The request that drops a keyspace holds one lock, so that feeds wait for it.
+  // The request that drops a keyspace latches and locks one key, so that feeds wait for it.
   const size_t fence_requests = at.layers.services.backups_.region_requests_.count();
-  const size_t locks = leaders.lock_table_.least_commits_.size();
-  at.rules.Held("memory-locks", locks - std::min(locks, fence_requests), requests);
+  const auto of_others = [fence_requests](size_t keys) { return keys - std::min(keys, fence_requests); };
+  at.rules.Held("latches", of_others(leaders.latches_.keys()), requests + (collects ? 1 : 0));
+  at.rules.Held("memory-locks", of_others(leaders.lock_table_.least_commits_.size()), requests);
   at.rules.Held("lock-waiters", leaders.lock_waits_.size(), requests);
   at.rules.Held("deadlock-edges", service.deadlocks_.here_.size(), requests);
   size_t queued = 0;
