@@ -125,6 +125,7 @@ Status RegionFiller::FillPiece(const Piece& piece) {
     if (streamed.ok()) {
       ORRERY_PROBE(cluster.runtime().probes, "backup.region_filled");
       NoteFilled(part.keys);
+      is_failing_ = false;
       parts_.report.rows += attempt.moved.rows;
       parts_.report.bytes += attempt.moved.bytes;
       parts_.report.expired_rows += attempt.moved.expired_rows;
@@ -132,8 +133,10 @@ Status RegionFiller::FillPiece(const Piece& piece) {
       if (attempt.refusal.ok()) return streamed;
       parts_.pace.Lost(attempt.paced_bytes);
       // A range that has rows is refused with kInvalidArgument.
-      if (streamed.code() != StatusCode::kInvalidArgument && ++failures < kFillAttempts)
-        return NextTry::Later(streamed);
+      if (streamed.code() != StatusCode::kInvalidArgument) {
+        if (!is_failing_ && ++failures < kFillAttempts) return NextTry::Later(streamed);
+        is_failing_ = true;
+      }
       ORRERY_PROBE(cluster.runtime().probes, "backup.fill_given_up");
     }
     rest.begin = part.keys.end;

@@ -75,6 +75,7 @@ class RegionFiller {
   std::vector<Piece> pieces_;     ///< They are as long as possible, and may span many regions.
   /// The ends of the filled ranges by their beginnings. No two of them adjoin.
   std::map<Bytes, Bytes, std::less<>> filled_;
+  bool is_failing_ = false;  ///< The last piece was given up, so the next ones get one attempt each.
 };
 
 }  // namespace orrery::backup

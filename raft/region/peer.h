@@ -227,6 +227,9 @@ class Peer final : public Leadership {
   // --- Sleep: sleep.h, sleep.cc -------------------------------------------------------------------------------------
 
   bool asleep() const { return sleep_.asleep(); }
+  /// Makes the store notice when the stores of other members fall silent. IsAbsent then tells which have.
+  void WatchMembers();
+  bool IsAbsent(PeerId member) const;
   /// Something is to be done here: it sleeps no more, and not before it was idle for a while again.
   void Wake(WakeCause cause);
   /// The leader, on the store `from`, asks this peer to sleep.
@@ -345,8 +348,6 @@ class Peer final : public Leadership {
 
   // sleep.cc
   bool IsIdle() const;
-  bool IsAbsent(PeerId member) const;
-  void WatchMembers();
   void WakeByMessage(PeerId from);
   void AskToSleep();
   void SettleSleep();

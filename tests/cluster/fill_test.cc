@@ -155,6 +155,16 @@ TEST_CASE("Restore: a store that is down gets the rows through the log") {
   test.CheckKeys(true);
 }
 
+TEST_CASE("Restore: no fill waits for a store that fell silent while its regions slept") {
+  FillFixture test;
+  const Cluster::Body rest = [](faults::ClientHost& host) { host.runtime().scheduler.SleepFor(seconds(20)); };
+  REQUIRE(test.target().RunOnClients({rest}));
+  test.target().Crash(StoreId(3));
+  REQUIRE(test.target().RunOnClients({rest}));
+  REQUIRE(test.Restore().status().ToString() == "OK");
+  CHECK(test.target().ProbeCount("region.fill.failed") == 0);
+}
+
 TEST_CASE("Restore: the old versions of a deleted key stay readable") {
   FillFixture test;
   const Bytes key = FilledKey(kFilledKeys / 2);

@@ -15,6 +15,8 @@ namespace {
 
 /// The number of chunks that may wait for one member, besides those in the sender's window.
 constexpr size_t kWaitingChunksMax = 4;
+/// The region's writes may be waiting, so a fill must notice soon that a member's store is gone.
+constexpr Duration kMembersCheckedEvery = milliseconds(250);
 
 Deadline TimeoutOf(const Store& store) {
   return Deadline::After(store.parts().runtime.clock.Now(), store.parts().options.snapshot_patience);
@@ -49,8 +51,14 @@ Result<Peer*> FillStream::Leader() {
 }
 
 Status FillStream::Await(FunctionRef<bool()> condition) {
-  if (!changed_.AwaitUntil(TimeoutOf(store_), [&] { return !status_.ok() || condition(); })) {
-    Fail({StatusCode::kTimeout, "it has made no progress"});
+  Clock& clock = store_.parts().runtime.clock;
+  const Deadline deadline = TimeoutOf(store_);
+  const auto is_over = [&] { return !status_.ok() || condition(); };
+  while (!changed_.AwaitUntil(deadline.Earlier(Deadline::After(clock.Now(), kMembersCheckedEvery)), is_over)) {
+    const Peer* const peer = store_.Find(region_);
+    const auto is_absent = [peer](const auto& member) { return peer != nullptr && peer->IsAbsent(member.first); };
+    if (std::ranges::any_of(members_, is_absent)) Fail({StatusCode::kUnavailable, "a member has fallen silent"});
+    if (deadline.PassedAt(clock.Now())) Fail({StatusCode::kTimeout, "it has made no progress"});
   }
   return status_;
 }

@@ -39,8 +39,10 @@ Result<std::shared_ptr<FillStream>> Fills::Begin(RegionId region, const KeySpan&
   Peer* const peer = store_.Find(region);
   if (peer == nullptr || !peer->is_leader()) return Status(StatusCode::kNotLeader, "this store does not lead");
   const PeerId self = peer->id();
+  peer->WatchMembers();
   for (const raft::Progress& member : peer->raft().progress()) {
-    if (member.peer == self || member.state == raft::ProgressState::kReplicate) continue;
+    const bool is_fit = member.state == raft::ProgressState::kReplicate && !peer->IsAbsent(member.peer);
+    if (member.peer == self || is_fit) continue;
     ORRERY_PROBE(store_.parts().runtime.probes, "region.fill.member_behind");
     return Status(StatusCode::kConflict, "peer " + ToString(member.peer) + " is behind or out of reach");
   }
