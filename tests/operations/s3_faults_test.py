@@ -4,11 +4,13 @@ import pathlib
 import ssl
 import subprocess
 import tempfile
+import time
 import unittest
+import urllib.parse
 
 from cluster_case import BUILD, main
 from common import free_ports, must
-from s3_mock import KEY_ID, SECRET, S3Mock, answer, error, hang_up, listing, stall
+from s3_mock import KEY_ID, SECRET, S3Mock, answer, credentials, error, hang_up, listing, stall
 from s3_server import client_environment
 
 OPENED = listing({})
@@ -104,6 +106,56 @@ class Answers(MockCase):
         self.assertIn(r"Odd: \x1b[2J{}%s\x0a[hidden] [hidden] [hidden]x", said)
         self.assertLess(len(said), 600)
         self.assertEqual(self.mock.requests[0].headers["x-amz-security-token"], "the-token")
+
+
+class WebIdentity(MockCase):
+    def setUp(self):
+        super().setUp()
+        self.service = self.enterContext(S3Mock())
+        self.token = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="orrery_s3_")), "token")
+        self.token.write_text("first.token+\n")
+
+    def assume(self, service_script, script, **variables):
+        """Reads an object. Returns the output, and the session token of each request to S3."""
+        self.service.script, self.service.requests = list(service_script), []
+        identity = {"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_WEB_IDENTITY_TOKEN_FILE": str(self.token),
+                    "AWS_ROLE_ARN": "arn:aws:iam::1:role/backup", "AWS_ENDPOINT_URL_STS": self.service.endpoint}
+        said = self.call("get x", script, **identity | variables)
+        self.assertEqual(len(self.service.requests), len(service_script), said)
+        return said, [request.headers.get("x-amz-security-token") for request in self.mock.requests]
+
+    def form(self, number):
+        return dict(urllib.parse.parse_qsl(self.service.requests[number].body.decode()))
+
+    def test_one_exchange_serves_all_requests(self):
+        self.assertEqual(self.assume([answer(503), credentials("a")], [OPENED, answer(200, b"content")]), ("content", ["a", "a"]))
+        self.assertEqual(self.form(1), {"Action": "AssumeRoleWithWebIdentity", "Version": "2011-06-15", "RoleSessionName": "orrery",
+                                        "RoleArn": "arn:aws:iam::1:role/backup", "WebIdentityToken": "first.token+"})
+
+    def test_credentials_are_renewed_with_the_new_token_before_they_expire(self):
+        def open_slowly(handler):
+            self.token.write_text("second")
+            time.sleep(1.1)
+            OPENED(handler)
+
+        self.assertEqual(self.assume([credentials("a", 2), credentials("b")], [open_slowly, answer(200)])[1], ["a", "b"])
+        self.assertEqual(self.form(1)["WebIdentityToken"], "second")
+
+    def test_credentials_that_the_server_calls_expired_are_replaced(self):
+        self.assertEqual(self.assume([credentials("a"), credentials("b")], [OPENED, error(400, "ExpiredToken"), answer(200, b"c")]),
+                         ("c", ["a", "a", "b"]))
+
+    def test_a_key_comes_first(self):
+        self.assertEqual(self.assume([], [OPENED, answer(200)], AWS_ACCESS_KEY_ID=KEY_ID, AWS_SECRET_ACCESS_KEY=SECRET)[1], [None] * 2)
+
+    def test_mistakes_are_named_without_the_token(self):
+        refusal = b"<ErrorResponse><Error><Code>AccessDenied</Code><Message>first.token+</Message></Error></ErrorResponse>"
+        said = self.assume([answer(403, refusal)], [])[0]
+        self.assertRegex(said, "^INVALID_ARGUMENT: .*cannot assume the role arn:aws:iam::1:role/backup .*HTTP 403 AccessDenied$")
+        self.assertIn("without credentials", self.assume([credentials("a&#10;b: c")], [])[0])
+        self.assertIn("AWS_ROLE_ARN is not set", self.assume([], [], AWS_ROLE_ARN="")[0])
+        self.token.unlink()
+        self.assertIn("is empty or cannot be read", self.assume([], [])[0])
 
 
 class Settings(MockCase):

@@ -40,6 +40,19 @@ def listing(sizes, token=None):
     return answer(200, f"<ListBucketResult>{entries}{more}</ListBucketResult>".encode())
 
 
+def credentials(token, seconds=3600):
+    """A step of the token service."""
+    def step(handler):
+        now = time.time()
+        fields = {"AccessKeyId": KEY_ID, "SecretAccessKey": SECRET, "SessionToken": token,
+                  "Expiration": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(now + seconds))}
+        text = "".join(f"<{name}>{value}</{name}>" for name, value in fields.items())
+        for name in ("Credentials", "AssumeRoleWithWebIdentityResult", "AssumeRoleWithWebIdentityResponse"):
+            text = f"<{name}>{text}</{name}>"
+        answer(200, text.encode(), {"Date": email.utils.formatdate(now, usegmt=True)})(handler)
+    return step
+
+
 def hang_up(sent=b""):
     def step(handler):
         handler.wfile.write(sent)
@@ -67,12 +80,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         headers = {name.lower(): value for name, value in self.headers.items()}
         covered = {name: value for name, value in headers.items() if name == "host" or name.startswith("x-amz-")}
-        signed = (headers["x-amz-content-sha256"] == hashlib.sha256(body).hexdigest() and
+        signed = (headers.get("x-amz-content-sha256") == hashlib.sha256(body).hexdigest() and
                   headers["authorization"] == authorization(self.command, self.path, covered, KEY_ID, SECRET, self.server.region))
         self.server.requests.append(Request(self.command, self.path, headers, body, self.client_address[1], signed))
         (self.server.script.pop(0) if self.server.script else error(400, "BeyondTheScript"))(self)
 
-    do_GET = do_PUT = do_DELETE = serve
+    do_GET = do_PUT = do_POST = do_DELETE = serve
 
     def log_message(self, *_):
         pass

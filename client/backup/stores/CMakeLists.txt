@@ -9,7 +9,7 @@ orrery_test(orrery_object_store_test SOURCES disk_object_store_test.cc encrypted
 orrery_library(orrery_backup_location
   SOURCES
     directory_location.cc location.cc s3/curl_library.cc s3/s3_address.cc s3/s3_http.cc s3/s3_listing.cc
-    s3/s3_refusal.cc s3/s3_signature.cc s3/s3_store.cc
+    s3/s3_refusal.cc s3/s3_signature.cc s3/s3_store.cc s3/web_identity.cc
   LIBRARIES orrery_directory_store ${CMAKE_DL_LIBS} pugixml::pugixml OpenSSL::Crypto)
 target_include_directories(orrery_backup_location SYSTEM PRIVATE ${curl_INCLUDE_DIRS})  # Loaded at its first use.
 orrery_test(orrery_backup_location_test

@@ -34,6 +34,32 @@ Result<std::string> CredentialFrom(const std::string& variable, bool required) {
   return value;
 }
 
+/// A key comes before a web identity, as in AWS's own tools.
+Status ReadCredentials(S3StoreOptions& s3) {
+  const std::string token_file = VariableOr("AWS_WEB_IDENTITY_TOKEN_FILE", "");
+  if (token_file.empty() || !VariableOr("AWS_ACCESS_KEY_ID", "").empty()) {
+    ORRERY_ASSIGN_OR_RETURN(s3.credentials.access_key_id, CredentialFrom("AWS_ACCESS_KEY_ID", true));
+    ORRERY_ASSIGN_OR_RETURN(s3.credentials.secret_access_key, CredentialFrom("AWS_SECRET_ACCESS_KEY", true));
+    ORRERY_ASSIGN_OR_RETURN(s3.credentials.session_token, CredentialFrom("AWS_SESSION_TOKEN", false));
+    return Status::Ok();
+  }
+  ORRERY_ASSIGN_OR_RETURN(const std::string role, CredentialFrom("AWS_ROLE_ARN", true));
+  const std::string& region = s3.address.region;
+  const std::string of_aws =
+      "https://sts." + region + (region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com");
+  const std::string endpoint = VariableOr("AWS_ENDPOINT_URL_STS", VariableOr("AWS_ENDPOINT_URL", of_aws));
+  // Messages name the URL, so it must not hold a password.
+  if ((!endpoint.starts_with("https://") && !endpoint.starts_with("http://")) ||
+      endpoint.find('@') != std::string::npos) {
+    return {StatusCode::kInvalidArgument, "AWS_ENDPOINT_URL_STS must be an http or https URL without a user"};
+  }
+  s3.web_identity = {.token_file = token_file,
+                     .role_arn = role,
+                     .session_name = VariableOr("AWS_ROLE_SESSION_NAME", "orrery"),
+                     .endpoint = endpoint};
+  return Status::Ok();
+}
+
 Result<std::unique_ptr<ObjectStore>> OpenBucket(const LocationOptions& options) {
   const std::string endpoint = options.s3_endpoint.empty()
                                    ? VariableOr("AWS_ENDPOINT_URL_S3", VariableOr("AWS_ENDPOINT_URL", ""))
@@ -44,9 +70,7 @@ Result<std::unique_ptr<ObjectStore>> OpenBucket(const LocationOptions& options) 
   ORRERY_RETURN_IF_ERROR(LoadCurl());
   S3StoreOptions s3{.ca_file = options.s3_ca_file, .patience = options.s3_patience};
   ORRERY_ASSIGN_OR_RETURN(s3.address, ParseS3Address(options.location, endpoint, region));
-  ORRERY_ASSIGN_OR_RETURN(s3.credentials.access_key_id, CredentialFrom("AWS_ACCESS_KEY_ID", true));
-  ORRERY_ASSIGN_OR_RETURN(s3.credentials.secret_access_key, CredentialFrom("AWS_SECRET_ACCESS_KEY", true));
-  ORRERY_ASSIGN_OR_RETURN(s3.credentials.session_token, CredentialFrom("AWS_SESSION_TOKEN", false));
+  ORRERY_RETURN_IF_ERROR(ReadCredentials(s3));
   if (!s3.ca_file.empty() && ::access(s3.ca_file.c_str(), R_OK) != 0) {
     const Status cause = PosixError("cannot read --s3-ca-file", s3.ca_file, errno);
     return Status(StatusCode::kInvalidArgument, std::string(cause.message()));

@@ -90,7 +90,7 @@ void SetRequestOptions(Transfer& transfer) {
   ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_XFERINFOFUNCTION, &OnProgress);
   ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_XFERINFODATA, &transfer);
   ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_NOPROGRESS, 0L);
-  if (transfer.request.method != "PUT") return;
+  if (transfer.request.method != "PUT" && transfer.request.method != "POST") return;
   ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_UPLOAD, 1L);
   ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_INFILESIZE_LARGE, static_cast<curl_off_t>(transfer.request.body.size()));
   ORRERY_CURL(curl_easy_setopt)(curl, CURLOPT_READFUNCTION, &OnSend);

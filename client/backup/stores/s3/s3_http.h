@@ -14,7 +14,7 @@ namespace orrery::backup {
 
 /// A signed HTTP request to an S3 server. It does not own `body`.
 struct S3HttpRequest {
-  std::string method;  ///< GET, PUT or DELETE.
+  std::string method;  ///< GET, PUT, POST or DELETE.
   std::string url;
   std::vector<std::string> headers;
   ByteView body;

@@ -78,7 +78,8 @@ S3Refusal ExplainS3Refusal(const S3HttpAnswer& answer, const S3Address& address,
       error.empty() ? "" : ServerText(fmt::format(" {}: {}", error, fields.child_value("Message")), credentials);
   return {
       .status = Status(RefusalCode(answer.status, error), fmt::format("{} (HTTP {}{})", cause, answer.status, words)),
-      .no_such_key = error == "NoSuchKey"};
+      .no_such_key = error == "NoSuchKey",
+      .has_expired = error == "ExpiredToken"};
 }
 
 }  // namespace orrery::backup

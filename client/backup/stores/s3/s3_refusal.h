@@ -14,6 +14,7 @@ struct S3Refusal {
   /// for a full server, kInvalidArgument for what the user must correct.
   Status status;
   bool no_such_key = false;
+  bool has_expired = false;  ///< The temporary credentials are too old.
 };
 
 /// Explains an error response. The server's message is escaped, shortened and cleared of `credentials`. `now` is this

@@ -28,7 +28,9 @@ struct S3Call {
 
 class S3Store final : public ObjectStore {
  public:
-  explicit S3Store(S3StoreOptions options) : options_(std::move(options)), http_(options_.ca_file, options_.patience) {}
+  explicit S3Store(S3StoreOptions options) : options_(std::move(options)), http_(options_.ca_file, options_.patience) {
+    if (options_.web_identity) temporary_.emplace(*options_.web_identity, options_.ca_file, options_.patience);
+  }
 
   Status CheckAccess() {
     S3Call call = ListCall(KeyPrefixOf(""));
@@ -125,6 +127,7 @@ class S3Store final : public ObjectStore {
   }
 
   Result<Bytes> Attempt(const S3Call& call, std::string_view payload_hash) {
+    ORRERY_ASSIGN_OR_RETURN(const S3Credentials credentials, temporary_ ? temporary_->Get() : options_.credentials);
     const S3Address& address = options_.address;
     const std::string path = address.PathOf(call.key);
     const std::string query = CanonicalQuery(call.query);
@@ -137,7 +140,7 @@ class S3Store final : public ObjectStore {
                               .time = std::time(nullptr)};
     const S3HttpRequest request{.method = call.method,
                                 .url = address.Origin() + path + (query.empty() ? "" : "?") + query,
-                                .headers = SignS3Request(parts, options_.credentials),
+                                .headers = SignS3Request(parts, credentials),
                                 .body = call.body,
                                 .answer_bytes_max = call.answer_bytes_max};
     ORRERY_ASSIGN_OR_RETURN(S3HttpAnswer answer, http_.Send(request));
@@ -150,13 +153,18 @@ class S3Store final : public ObjectStore {
       answer.status = 500;
     }
     if (answer.status == 200 || (answer.status == 204 && call.method != "GET")) return std::move(answer.body);
-    const S3Refusal refusal = ExplainS3Refusal(answer, address, options_.credentials, std::time(nullptr));
+    const S3Refusal refusal = ExplainS3Refusal(answer, address, credentials, std::time(nullptr));
+    if (refusal.has_expired && temporary_) {
+      temporary_->Discard(credentials);
+      return Status(StatusCode::kUnavailable, "the server says that the web identity's credentials have expired");
+    }
     if (refusal.no_such_key && call.method == "DELETE") return Bytes();
     return refusal.status;
   }
 
   const S3StoreOptions options_;
   S3Http http_;
+  std::optional<WebIdentityCredentials> temporary_;
 };
 
 }  // namespace

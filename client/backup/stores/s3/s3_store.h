@@ -1,12 +1,14 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "client/backup/object_store.h"
 #include "client/backup/stores/s3/s3_address.h"
 #include "client/backup/stores/s3/s3_patience.h"
 #include "client/backup/stores/s3/s3_signature.h"
+#include "client/backup/stores/s3/web_identity.h"
 
 namespace orrery::backup {
 
@@ -14,7 +16,8 @@ namespace orrery::backup {
 struct S3StoreOptions {
   S3Address address;
   S3Credentials credentials;
-  std::string ca_file;  ///< If empty, the system's certificate authorities are used.
+  std::optional<WebIdentity> web_identity;  ///< If it is set, it provides the credentials instead.
+  std::string ca_file;                      ///< If empty, the system's certificate authorities are used.
   S3Patience patience;
 };
 
