@@ -17,7 +17,7 @@ constexpr size_t kFramesMax = 12;
 constexpr size_t kPlacesMax = 4;
 
 /// addr2line prints each address, then a function and a place for it and for each function that it was inlined into.
-/// Returns the outermost one for each address, passing over places that hold one of the `skipped` texts.
+/// Returns the outermost one for each address, passing over functions and places that hold one of the `skipped` texts.
 std::vector<std::string> OutermostFrames(const std::string& output, std::initializer_list<const char*> skipped = {}) {
   std::vector<std::string> frames;
   std::istringstream lines(output);
@@ -25,12 +25,14 @@ std::vector<std::string> OutermostFrames(const std::string& output, std::initial
     if (line.starts_with("0x")) {
       frames.emplace_back();
     } else if (!frames.empty() && std::getline(lines, place)) {
-      if (std::ranges::any_of(skipped, [&](const char* part) { return place.find(part) != std::string::npos; }))
-        continue;
+      const auto is_in = [&](const char* part) { return (line + " " + place).find(part) != std::string::npos; };
+      if ((line == "??" && skipped.size() > 0) || std::ranges::any_of(skipped, is_in)) continue;
       const size_t anonymous = line.rfind("(anonymous namespace)::");
       const size_t begin = anonymous == std::string::npos ? 0 : line.find("::", anonymous) + 2;
       const std::string name = line.substr(begin, line.find_first_of("(<[", begin) - begin);
-      frames.back() = fmt::format("at {} ({})", name, place.substr(0, place.find(' ')));
+      // Without debug information only the function is known.
+      const bool has_place = !place.ends_with(":?") && !place.starts_with("??");
+      frames.back() = has_place ? fmt::format("at {} ({})", name, place.substr(0, place.find(' '))) : "at " + name;
     }
   }
   return frames;
@@ -71,7 +73,8 @@ std::string WithNamedPlaces(const std::string& text, const std::string& program)
   // Every wait or call passes through these.
   const std::vector<std::string> frames = OutermostFrames(
       named.ok() ? named->output : "",
-      {"/usr/", "??", "runtime/fiber/", "runtime/rpc/", "runtime/base/", "caller.", "request_sender.", "work_tracer."});
+      {"/usr/", "runtime/fiber/", "runtime/rpc/", "runtime/base/", "caller.", "request_sender.", "work_tracer.",
+       "::Scheduler::", "::WaitQueue::", "::WorkTracer::", "::RpcClient::", "::Caller::", "std::_Function_handler"});
   if (frames.size() == places.size()) {
     for (size_t i = 0; auto& [address, place] : places) place = PlaceOf(frames[i++]);
   }

@@ -15,6 +15,11 @@ class Package(ClusterCase):
         self.assertIn("librocksdb", must(["dpkg-deb", "--field", package, "Depends"], "dpkg-deb"))
         must(["dpkg-deb", "--extract", package, self.folder], "dpkg-deb")
         prefix, port = self.folder / "usr", free_ports(6)
+        for program in ("orrery", "orrery-sim"):
+            sections = must(["readelf", "--sections", "--wide", prefix / "bin" / program], "readelf")
+            self.assertEqual([name in sections for name in (".debug_info", ".symtab", ".gnu_debuglink")], [False, True, True])
+        (debug_package,) = (self.folder / "made").glob("orrery-dbgsym_*.ddeb")
+        self.assertIn("usr/lib/debug/.build-id", must(["dpkg-deb", "--contents", debug_package], "dpkg-deb"))
         unit = "lib/systemd/system/orrery@.service"
         self.assertIn("ExecStart=/usr/bin/orrery store", (prefix / unit).read_text())
         self.assertIn("systemctl stop", must(["dpkg-deb", "--info", package, "prerm"], "dpkg-deb"))

@@ -1,7 +1,7 @@
 """ci/release STEP TAG: the steps of a release, which .github/workflows/release.yml runs in this order.
 
   check      checks that the changelog has the version; every step checks that the checkout is TAG, and TAG the version
-  package    builds the Debian package for this system
+  package    builds the Debian package for this system, and the one with its debug information
   image      makes the container image from the package for Debian 12; needs buildah, and root
   chart      packs the Helm chart, which then names the image in --registry
   checksums  writes SHA256SUMS
@@ -79,9 +79,11 @@ class Release:
             raise Failure(f"the program is not that of {self.tag}: it says {said.strip()}")
         with tempfile.TemporaryDirectory(prefix="orrery_release_") as scratch:
             must(["cpack", "--config", programs / "CPackConfig.cmake", "-B", scratch], "cpack")
-            (made,) = pathlib.Path(scratch).glob("*.deb")
-            name, _, architecture = made.name.rpartition("_")
-            return pathlib.Path(shutil.move(made, self.folder / f"{name}_{system()}_{architecture}"))
+            (programs_package,) = pathlib.Path(scratch).glob("*.deb")
+            for made in (*pathlib.Path(scratch).glob("*.ddeb"), programs_package):
+                name, _, architecture = made.name.rpartition("_")
+                moved = shutil.move(made, self.folder / f"{name}_{system()}_{architecture}")
+            return pathlib.Path(moved)
 
     def make_image(self, bootstrap: bool) -> pathlib.Path:
         name, package = f"{self.registry}/orrery:{self.version}", self.package_for(DEBIAN_RELEASES[0])
