@@ -66,6 +66,7 @@ enum class PdAdminMethod : uint16_t {
   /// KeyspaceOverview with the keyspace's name and id -> empty, once the deletion is recorded. PD then finishes it.
   kBeginKeyspaceDeletion = 112,
   kKeyspaceDeletions = 113,  ///< Empty -> KeyspaceDeletions (api/pd/pd_admin_api.h).
+  kNewestFollower = 114,     ///< Empty -> GcOverview with only NewestFollower (pd/gc.h), which may have expired.
 };
 
 /// The methods that PD serves for deadlock detection and garbage collection (api/txn_driver_api.h).
@@ -105,6 +106,7 @@ enum class ClusterMethod : uint16_t {
   kReportRegions = 175,  ///< ReportRegionsRequest -> ReportRegionsResponse. PD's leader answers.
   kAdmit = 176,          ///< AdmitRequest -> AdmitResponse. PD's leader answers.
   kCheckAddress = 177,   ///< CheckAddressRequest -> CheckAddressResponse.
+  kAnnounceStop = 178,   ///< Empty -> StopVerdict. The store tells others for a while that it waits to stop.
   kAdopt = 180,          ///< AdoptRequest -> AdoptResponse. Any store answers, and so does a blank process.
 };
 
@@ -276,6 +278,7 @@ inline constexpr MethodInfo kMethodTable[] = {
     {PdAdminMethod::kKeyspaceHistory, "KeyspaceHistory", kAdmin, kRead, kRequest, 5},
     {PdAdminMethod::kBeginKeyspaceDeletion, "BeginKeyspaceDeletion", kAdmin, kIdempotent, kRequest, 5},
     {PdAdminMethod::kKeyspaceDeletions, "KeyspaceDeletions", kUser, kRead, kRequest, 5},
+    {PdAdminMethod::kNewestFollower, "NewestFollower", kAdmin, kRead, kRequest, 5},
     {TxnDriverMethod::kWait, "Wait", kStore, kIdempotent, kRequest, 1},
     {TxnDriverMethod::kGarbage, "Garbage", kStore, kIdempotent, kRequest, 1},
     {TxnDriverMethod::kReportGcBlockers, "ReportGcBlockers", kStore, kIdempotent, kRequest, 2},
@@ -300,6 +303,7 @@ inline constexpr MethodInfo kMethodTable[] = {
     {ClusterMethod::kReportRegions, "ReportRegions", kStore, kIdempotent, kRequest, 4},
     {ClusterMethod::kAdmit, "Admit", kStore, kIdempotent, kRequest, 5},
     {ClusterMethod::kCheckAddress, "CheckAddress", kStore, kRead, kRequest, 5},
+    {ClusterMethod::kAnnounceStop, "AnnounceStop", kAdmin, kIdempotent, kLongWork, 5},
     {ClusterMethod::kAdopt, "Adopt", kAdmin, kIdempotent, kLongWork, 4},
     {RedisMethod::kTell, "redis: tell", kStore, kAtMostOnce, kRequest, 1},
     {RedisMethod::kPushes, "redis: pushes", kStore, kRead, kLongPoll, 2},

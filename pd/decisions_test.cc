@@ -195,6 +195,20 @@ TEST_CASE("GC: the safe point only rises, and no further than services allow") {
   CHECK(raise(99, 0) == 99);
 }
 
+TEST_CASE("GC: the newest follower stays recorded after it has expired, and holds nothing") {
+  Pd pd = Pd::With(0);
+  for (const auto& [name, from] : {std::pair("follow-a", 30), {"follow-b", 20}, {"begin-follow-c", 40}}) {
+    REQUIRE(pd.Do(DecideServiceSafePoint(pd.state, name, Timestamp(from), 1000, 0)).ok());
+  }
+  REQUIRE(pd.Do(DecideServiceSafePoint(pd.state, "other", Timestamp(60), 1000, 5000)).ok());
+  REQUIRE(pd.Do(DecideGcSafePoint(pd.state, Timestamp(50), 5000)).ok());
+  CHECK(pd.state.gc_safe_point() == Timestamp(50));
+  CHECK(pd.state.services().size() == 2);
+  CHECK(NewestFollower(pd.state)->service == "follow-a");
+  REQUIRE(pd.Do(DecideServiceDone(pd.state, "follow-a")).ok());
+  CHECK(NewestFollower(pd.state) == nullptr);
+}
+
 TEST_CASE("GC: what a worker was told to remove counts as gone") {
   Pd pd = Pd::With(0);
   const auto keep = [&pd](const char* service, uint64_t from) {

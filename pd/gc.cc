@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/pd/pd_admin_api.h"
 #include "runtime/base/assert.h"
 
 namespace orrery {
@@ -31,6 +32,15 @@ const ServiceSafePoint* LeastServiceSafePoint(const PdState& state, uint64_t now
     if (least == nullptr || service.safe_point < least->safe_point) least = &service;
   }
   return least;
+}
+
+const ServiceSafePoint* NewestFollower(const PdState& state) {
+  const ServiceSafePoint* newest = nullptr;
+  for (const auto& [name, service] : state.services()) {
+    if (!name.starts_with(kFollowerHoldPrefix)) continue;
+    if (newest == nullptr || service.safe_point > newest->safe_point) newest = &service;
+  }
+  return newest;
 }
 
 Timestamp SafePointForStores(Timestamp published) {
@@ -67,8 +77,10 @@ Result<PdCommand> DecideServiceSafePoint(const PdState& state, const std::string
   ORRERY_ASSERT(safe_point >= state.gc_safe_point());
   std::vector<PdRecord> records{
       ServiceSafePoint{.service = service, .safe_point = safe_point, .expires_ms = ExpiryOf(lifetime_ms, now_ms)}};
+  const ServiceSafePoint* const follower = NewestFollower(state);
   for (const auto& [name, other] : state.services()) {
-    if (other.expires_ms <= now_ms && name != service) records.push_back(ServiceSafePoint{.service = name});
+    if (other.expires_ms <= now_ms && name != service && &other != follower)
+      records.push_back(ServiceSafePoint{.service = name});
   }
   return Decided(state, std::move(records));
 }

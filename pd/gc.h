@@ -15,6 +15,10 @@ inline constexpr char kGcWorker[] = "gc_worker";
 /// Who holds garbage collection back most; nullptr if nobody does.
 const ServiceSafePoint* LeastServiceSafePoint(const PdState& state, uint64_t now_ms);
 
+/// The hold of the `backup follow` that has come furthest; nullptr if there is none. It stays recorded after it has
+/// expired, when it holds nothing back any more, so that the cluster can report how old its backup is.
+const ServiceSafePoint* NewestFollower(const PdState& state);
+
 /// What stores enforce for the `published` safe point. They end transactions that began at or before their own, so it
 /// is one less: a transaction that began exactly at a hold, and so at the published safe point, must go on.
 Timestamp SafePointForStores(Timestamp published);

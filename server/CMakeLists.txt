@@ -36,7 +36,8 @@ orrery_library(orrery_server
     store/space_watch.cc store/traffic/load_meter.cc
     store/leader_handover.cc store/links/link_network.cc store/links/link_table.cc store/replica_sets.cc store/slow_verdict.cc
     store/store_fitness.cc tikv/call_forwarder.cc
-    health/damage_repair.cc health/unfinished_work.cc store/damage/replica_comparer.cc store/damage/scrubber.cc
+    health/damage_repair.cc health/stop_verdict.cc
+    health/unfinished_work.cc store/damage/replica_comparer.cc store/damage/scrubber.cc
     store/backup/backup_reads.cc store/backup/backup_service.cc store/backup/backup_writes.cc store/backup/pages.cc
     store/backup/fill_sessions.cc
     store/backup/raw_pins.cc store/message_file.cc store/settings/admission_request.cc store/settings/settings_keeper.cc

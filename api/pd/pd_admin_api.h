@@ -50,6 +50,9 @@ struct StoreDetail {
   friend bool operator==(const StoreDetail&, const StoreDetail&) = default;
 };
 
+/// Begins the name of the hold of `backup follow`. The hold's safe point is a moment that its location can restore.
+inline constexpr char kFollowerHoldPrefix[] = "follow-";
+
 struct ServiceOverview {
   std::string service;
   Timestamp safe_point;

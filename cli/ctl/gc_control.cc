@@ -99,7 +99,9 @@ Status RemoveService(const PdSession& session, bool base64) {
     ORRERY_ASSIGN_OR_RETURN(order.service, DecodeBase64(session.arguments.service));
   }
   ORRERY_ASSIGN_OR_RETURN(const GcOverview before, session.Ask<GcOverview>(PdAdminMethod::kGc));
-  if (std::ranges::count(before.services, order.service, &ServiceOverview::service) == 0) {
+  // The expired hold of a follower is not listed, but is still recorded.
+  if (std::ranges::count(before.services, order.service, &ServiceOverview::service) == 0 &&
+      !order.service.starts_with(kFollowerHoldPrefix)) {
     Print(stderr, "warning: there is no service {}\n", Printable(order.service));
   }
   ORRERY_ASSIGN_OR_RETURN(const GcOverview gc,

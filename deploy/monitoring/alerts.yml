@@ -97,6 +97,10 @@ groups:
         expr: 'orrery_certificate_expiry_timestamp_seconds{job="orrery"} - time() < 14 * 86400'
         labels: {severity: warning}
         annotations: {summary: '{{ $labels.file }} of {{ $labels.instance }} expires within two weeks'}
+      - alert: OrreryFollowerBehind
+        expr: 'time() - max by (job) (orrery_restorable_timestamp_seconds{job="orrery"}) > 900'
+        labels: {severity: warning}
+        annotations: {summary: 'The newest restorable moment of {{ $labels.job }} is too old; check backup follow'}
   # These series come from `orrery backup list --metrics`, and belong to a location instead of a job.
   - name: orrery-backups
     rules:

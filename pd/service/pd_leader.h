@@ -146,6 +146,7 @@ class PdLeader final : public LeadershipListener {
   Result<StoreDetail> ShowStore(StoreId store) const;
   /// This and ListKeyspaces are linearizable, and suspend unless the leader holds its lease.
   Result<GcOverview> ShowGc();
+  Result<GcOverview> ShowNewestFollower();
   Result<GcOverview> OrderService(const ServiceOrder& order);
   Result<GcOverview> RaiseGcSafePoint(Timestamp wanted);
   /// For the cluster's own collector, which tries again anyway: Ok does not prove that this process still leads.

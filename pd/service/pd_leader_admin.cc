@@ -128,6 +128,16 @@ Result<GcOverview> PdLeader::ShowGc() {
   return overview;
 }
 
+Result<GcOverview> PdLeader::ShowNewestFollower() {
+  ORRERY_ASSIGN_OR_RETURN(GcOverview overview, ShowGc());
+  if (!leads()) return NotLeading();
+  overview.services.clear();
+  if (const ServiceSafePoint* const hold = NewestFollower(state_of_())) {
+    overview.services.push_back({hold->service, hold->safe_point, hold->expires_ms});
+  }
+  return overview;
+}
+
 Result<GcOverview> PdLeader::OrderService(const ServiceOrder& order) {
   ORRERY_RETURN_IF_ERROR(Decide([&](const PdState& state) {
     if (order.lifetime_ms == 0) return DecideServiceDone(state, order.service);

@@ -272,6 +272,8 @@ void PdService::RegisterAdministration(RpcServer& server) {
       [this](const RpcContext&, const KeyspaceOverview& keyspace) { return keyspaces_.BeginDeletion(keyspace); });
   Add<Unit>(server, PdAdminMethod::kKeyspaceDeletions, refused,
             [this](const RpcContext&, Unit) { return keyspaces_.ListDeletions(); });
+  Add<Unit>(server, PdAdminMethod::kNewestFollower, refused,
+            [this](const RpcContext&, Unit) { return leader_.ShowNewestFollower(); });
 }
 
 }  // namespace orrery

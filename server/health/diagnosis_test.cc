@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <string>
 
 #include "api/pd/shared_settings.h"
@@ -40,6 +41,16 @@ TEST_CASE("Diagnosis: a PD that aims at enough members is still growing, and any
   CHECK(RemedyForFewPdMembers("auto", "3").ends_with(advice));
   CHECK(RemedyForFewPdMembers("0", "").ends_with(advice));
   CHECK(RemedyForFewPdMembers("", "").ends_with(advice));
+}
+
+TEST_CASE("Diagnosis: a follower is behind after a quarter of an hour") {
+  ClusterFindings findings;
+  findings.follower = ServiceOverview{.service = "follow-1", .safe_point = MakeTimestamp(60'000, 0)};
+  for (const uint64_t minutes_behind : {14, 15, 600}) {
+    findings.gc.emplace().now_ms = (1 + minutes_behind) * 60'000;
+    const std::vector<Problem> problems = Diagnose(findings);
+    CHECK(std::ranges::count(problems, "restorable_moment_old", &Problem::kind) == (minutes_behind < 15 ? 0 : 1));
+  }
 }
 
 }  // namespace

@@ -23,6 +23,7 @@ HealthMonitor::HealthMonitor(const ClusterSurvey::Parts& parts) : parts_(parts),
       }
       survey_.Run();
       problems_ = Diagnose(survey_.findings());
+      restorable_ = survey_.findings().follower.value_or(ServiceOverview()).safe_point;
     }
   });
 }
@@ -36,6 +37,10 @@ void HealthMonitor::WriteMetrics(MetricsText& text) const {
   if (!problems_) return;
   std::map<std::pair<std::string_view, Severity>, uint64_t> counts;
   for (const Problem& problem : *problems_) ++counts[{problem.kind, problem.severity}];
+  if (restorable_ != Timestamp()) {
+    text.Gauge("orrery_restorable_timestamp_seconds", "The newest moment that `backup follow` has reported as stored.");
+    text.Add(PhysicalMs(restorable_) / 1000);
+  }
   text.Gauge("orrery_health_ok", "1 if `ctl health` would exit with 0. Only one process of a cluster exports it.");
   text.Add(problems_->empty() || problems_->front().severity == Severity::kNotice ? 1 : 0);
   text.Gauge("orrery_health_problems", "What `ctl health` lists, by kind and severity.");

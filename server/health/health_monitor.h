@@ -28,6 +28,7 @@ class HealthMonitor {
   const ClusterSurvey::Parts parts_;
   ClusterSurvey survey_;
   std::optional<std::vector<Problem>> problems_;
+  Timestamp restorable_;  ///< Zero if no `backup follow` has reported.
   Task loop_;
 };
 

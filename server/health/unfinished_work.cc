@@ -15,6 +15,8 @@ namespace {
 /// With a very short retention, a follower or a feed that keeps up may hold the safe point for some seconds.
 constexpr Duration kHoldNoticedAfter = seconds(5);
 constexpr Duration kHoldForgottenAfter = hours(24);
+/// A follower stores its changes at least every ten minutes, and reports every minute.
+constexpr Duration kRestorableMomentOldAfter = minutes(15);
 
 void CheckFences(const ClusterFindings& findings, std::vector<Problem>& problems) {
   std::map<uint64_t, std::string> jobs;
@@ -49,6 +51,17 @@ void CheckHolds(const GcOverview& gc, std::vector<Problem>& problems) {
   }
 }
 
+void CheckFollower(const ServiceOverview& hold, uint64_t now_ms, std::vector<Problem>& problems) {
+  const milliseconds age(now_ms - std::min(now_ms, PhysicalMs(hold.safe_point)));
+  if (age < kRestorableMomentOldAfter) return;
+  problems.push_back(
+      {Severity::kWarning, "restorable_moment_old",
+       fmt::format("the newest moment that `backup follow` has stored is {} minutes old", age / minutes(1)),
+       fmt::format("check that it runs and can write to its location; if it is retired, run `ctl gc "
+                   "remove --service {}`",
+                   Printable(hold.service))});
+}
+
 void CheckGcBlockers(const ClusterFindings& findings, std::vector<Problem>& problems) {
   if (findings.gc_blockers.empty()) return;
   std::string places;
@@ -80,6 +93,7 @@ std::vector<Problem> DiagnoseUnfinishedWork(const ClusterFindings& findings) {
   std::vector<Problem> problems;
   CheckFences(findings, problems);
   if (findings.gc) CheckHolds(*findings.gc, problems);
+  if (findings.gc && findings.follower) CheckFollower(*findings.follower, findings.gc->now_ms, problems);
   CheckGcBlockers(findings, problems);
   CheckKeyspaceDeletions(findings, problems);
   return problems;

@@ -4,6 +4,7 @@
 #include "api/protocol/http/health_pages.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/runtime.h"
+#include "server/health/stop_verdict.h"
 #include "server/node/store_services.h"
 #include "server/page_access.h"
 #include "server/redis/cluster/cluster_storage.h"
@@ -49,6 +50,9 @@ StoreProtocols::StoreProtocols(StoreServices& services, const bool& stopping)
         .grpc = grpc_requests_,
         .redis = redis_requests_,
         .round_trip_us = [&fitness = services.fitness()] { return fitness.Describe().round_trip_us(); }});
+  }
+  if (KnowsMethod(config_.version_max, ClusterMethod::kAnnounceStop)) {
+    ServeStopVerdicts(services.server(), SurveyParts(), services.fitness());
   }
   if (config_.status_address.empty()) return;
   health_.emplace(SurveyParts());

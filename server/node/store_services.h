@@ -52,6 +52,7 @@ class StoreServices final : private StoreData::Listener {
   const MajorityClock& clocks() const { return clocks_; }
   DiskWatch& disk() { return disk_; }
   const StoreFitness& fitness() const { return fitness_; }
+  StoreFitness& fitness() { return fitness_; }
   StallWatch& stalls() { return stalls_; }
   StoreCleanup& cleanup() { return cleanup_; }
   RawService& raw() { return raw_; }

@@ -104,12 +104,15 @@ Status ClusterSurvey::AskPd() {
 
 void ClusterSurvey::QueryGarbageCollection() {
   findings_.gc.reset();
+  findings_.follower.reset();
   findings_.gc_blockers.clear();
   if (!findings_.pd_reached.ok()) return;
   const Deadline deadline = RequestDeadline();
   Result<GcOverview> gc = parts_.pd->Call<GcOverview>(PdAdminMethod::kGc, Bytes(), deadline);
   if (gc.ok()) findings_.gc = *std::move(gc);
-  // The leader may run a release that lacks this method.
+  // The leader may run a release that lacks these methods.
+  const Result<GcOverview> newest = parts_.pd->Call<GcOverview>(PdAdminMethod::kNewestFollower, Bytes(), deadline);
+  if (newest.ok() && !newest->services.empty()) findings_.follower = newest->services.front();
   Result<Sentences> blockers = parts_.pd->Call<Sentences>(TxnDriverMethod::kGcBlockers, Bytes(), deadline);
   if (blockers.ok()) findings_.gc_blockers = std::move(blockers->sentences);
 }

@@ -47,11 +47,13 @@ struct ClusterFindings {
   std::vector<StoreFindings> stores;  ///< By id, without removed ones.
   Duration asked_for{};               ///< The stores answered within this time.
   std::vector<OperatorOverview> operators;
-  ClusterHeat heat;                      ///< Of the stores that were reached.
-  std::vector<RegionOverview> regions;   ///< By key.
-  std::optional<Instant> regions_at;     ///< When they were asked for; nullopt if they never came.
-  std::set<StoreId> removed;             ///< Stores that have left the cluster for good.
-  std::optional<GcOverview> gc;          ///< Nullopt if the placement driver did not say.
+  ClusterHeat heat;                     ///< Of the stores that were reached.
+  std::vector<RegionOverview> regions;  ///< By key.
+  std::optional<Instant> regions_at;    ///< When they were asked for; nullopt if they never came.
+  std::set<StoreId> removed;            ///< Stores that have left the cluster for good.
+  std::optional<GcOverview> gc;         ///< Nullopt if the placement driver did not say.
+  std::optional<ServiceOverview>
+      follower;                          ///< The hold of the newest `backup follow`, if the placement driver has one.
   std::vector<std::string> gc_blockers;  ///< As TxnDriverMethod::kGcBlockers. They may quote keys.
   KeyspaceDeletions keyspaces;           ///< The unfinished deletions, if the placement driver said.
   std::vector<ListedStore> listed;       ///< Left to a caller that has the cluster file.

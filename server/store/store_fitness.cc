@@ -73,6 +73,11 @@ uint32_t StoreFitness::rank() const {
   return std::max(lasting_rank(), parts_.space.level() == SpaceLevel::kOk ? 0 : kLowSpaceRank);
 }
 
+void StoreFitness::AnnounceStop() {
+  constexpr Duration kLasts = seconds(20);  // Longer than a survey of a cluster with silent stores.
+  stop_announced_until_ = parts_.runtime.scheduler.now() + kLasts;
+}
+
 clusterpb::Fitness StoreFitness::Describe() const {
   clusterpb::Fitness fitness;
   fitness.set_leader_rank(rank());
@@ -84,6 +89,7 @@ clusterpb::Fitness StoreFitness::Describe() const {
   fitness.set_maintenance(in_maintenance_);
   fitness.set_damaged(parts_.directory.damage().has_value());
   fitness.set_unreachable(addresses_.is_unreachable());
+  fitness.set_stop_announced(parts_.runtime.scheduler.now() < stop_announced_until_);
   return fitness;
 }
 

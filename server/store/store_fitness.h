@@ -48,6 +48,8 @@ class StoreFitness {
   /// leaders.
   uint32_t lasting_rank() const;
   bool in_maintenance() const { return in_maintenance_; }
+  /// Makes Describe say for some seconds that the store waits to stop. It changes no rank.
+  void AnnounceStop();
   clusterpb::Fitness Describe() const;
 
   const AddressVerdicts& addresses() const { return addresses_; }
@@ -62,6 +64,7 @@ class StoreFitness {
 
   const Parts parts_;
   bool in_maintenance_;
+  Instant stop_announced_until_ = Instant::Min();
   SlowVerdict slow_;
   AddressVerdicts addresses_;
   Mutex switching_;

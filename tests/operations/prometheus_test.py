@@ -41,6 +41,8 @@ RULE_CASES = {
     "OrreryMemoryRefusals": ({"orrery_memory_refusals_total{}": "0+1x99"}, {"orrery_memory_refusals_total{}": "0x85 9x14"}),
     "OrreryCertificateExpires": ({"orrery_certificate_expiry_timestamp_seconds{}": "1200000x99"},
                                  {"orrery_certificate_expiry_timestamp_seconds{}": "1300000x99"}),
+    "OrreryFollowerBehind": ({"orrery_restorable_timestamp_seconds{}": "0+60x70 4200x29"},
+                             {"orrery_restorable_timestamp_seconds{}": "-120+60x99"}),
     "OrreryBackupOld": ({"orrery_backup_newest_timestamp_seconds{}": "-90000x99"},
                         {"orrery_backup_newest_timestamp_seconds{}": "-80000x99"}),
     "OrreryRestorableMomentOld": ({"orrery_backup_restorable_timestamp_seconds{}": "0+60x20 1200x79"},
@@ -111,8 +113,9 @@ class Prometheus(ClusterCase):
             self.until(protocol, lambda name=protocol: self.query(f'orrery_request_seconds_count{{protocol="{name}"}} > 0'))
         panels = json.loads((MONITORING / "dashboard.json").read_text())["panels"]
         selectors = re.findall(r"orrery_\w+(?:\{[^}]*\})?", (MONITORING / "alerts.yml").read_text())
-        # This cluster has no certificates, and no store exports the others. tls_test and backup_test read them.
-        selectors = [each for each in selectors if not each.startswith(("orrery_certificate_", "orrery_backup_"))]
+        # This cluster has neither certificates nor backups. tls_test and the tests of backups read those series.
+        elsewhere = ("orrery_certificate_", "orrery_backup_", "orrery_restorable_")
+        selectors = [each for each in selectors if not each.startswith(elsewhere)]
         # These have data only while there is a problem, which their alerts show below.
         selectors = [each for each in selectors if not each.startswith("orrery_health_problems")] + ["orrery_health_ok == 1"]
         for expression in [target["expr"] for panel in panels for target in panel["targets"]] + selectors:

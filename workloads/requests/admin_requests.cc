@@ -137,6 +137,7 @@ constexpr AdminMethod kAdminMethods[] = {
     {ClusterMethod::kCompact, kToStore, NoArguments, IsMessage<clusterpb::CompactResponse>},
     {ClusterMethod::kMaintenance, kToStore, Generated<clusterpb::MaintenanceRequest>,
      [](ByteView bytes) { return bytes.empty(); }},
+    {ClusterMethod::kAnnounceStop, kToStore, NoArguments, IsMessage<clusterpb::StopVerdict>},
     {ClusterMethod::kHistory, kToStore, NoArguments, IsMessage<clusterpb::History>},
     {ClusterMethod::kStateHash, kToStore, Generated<clusterpb::StateHashRequest>,
      IsMessage<clusterpb::StateHashResponse>},
@@ -180,6 +181,7 @@ constexpr AdminMethod kAdminMethods[] = {
      [](AdminDraw& draw) { return EncodePd(draw.AnyId(draw.random.NextU64())); }, IsDriverAnswer<KeyspaceLives>},
     {PdAdminMethod::kKeyspaceHistory, kToDriver,
      [](AdminDraw& draw) { return EncodePd(draw.AnyId(draw.random.NextU64())); }, IsDriverAnswer<KeyspaceHistory>},
+    {PdAdminMethod::kNewestFollower, kToDriver, NoArguments, IsDriverAnswer<GcOverview>},
     {PdAdminMethod::kKeyspaceDeletions, kToDriver, NoArguments, IsDriverAnswer<KeyspaceDeletions>},
     {TxnDriverMethod::kGcBlockers, kToDriver, NoArguments, IsDriverAnswer<Sentences>},
 };

@@ -174,6 +174,7 @@ constexpr RpcRuleRow kRpcChecks[] = {
     {ClusterMethod::kCompact, Audited(AuditMessage<clusterpb::CompactRequest>)},
     {ClusterMethod::kLogLevel, Audited(AuditMessage<clusterpb::LogLevelRequest>)},
     {ClusterMethod::kMaintenance, Audited(AuditMessage<clusterpb::MaintenanceRequest>)},
+    {ClusterMethod::kAnnounceStop, Audited(AuditNoArguments)},
     {ClusterMethod::kAdopt, Audited(AuditMessage<clusterpb::AdoptRequest>)},
     {AccessMethod::kRead, Audited(AuditMessage<accesspb::FetchRequest>)},
     {AccessMethod::kChange, Acknowledged({})},  // The placement driver audits it, with its outcome.
