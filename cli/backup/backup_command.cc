@@ -48,7 +48,9 @@ struct BackupArguments {
   uint32_t hold_seconds = 600;
   uint32_t follow_hold_seconds = 3600;
   double interval_seconds = 5;
+  uint32_t full_every_seconds = 0;
   bool follows = false;
+  bool prunes = false;
   bool all = false;
   uint32_t keep = 1;
   uint32_t keep_days = 0;
@@ -124,12 +126,21 @@ Status BackUpCluster(Session& session, backup::Cluster& cluster, const BackupArg
                                 .hold = seconds(arguments.hold_seconds)};
   if (arguments.follows) {
     options.hold = std::min<Duration>(options.hold, seconds(arguments.follow_hold_seconds));
+    const std::function<Status()> prune = [&]() -> Status {
+      ORRERY_ASSIGN_OR_RETURN(
+          const std::vector<std::string> ids,
+          PruneWithChanges(session.runtime, repository, arguments.keep, arguments.keep_days, false));
+      for (const std::string& id : ids) Print(stderr, "removed backup {}\n", id);
+      return Status::Ok();
+    };
     return FollowUntilStopped(cluster, repository,
                               {.base = options,
                                .scope = {.keyspace = keyspace},
                                .keyspace = arguments.keyspace,
                                .interval = milliseconds(static_cast<int64_t>(arguments.interval_seconds * 1000)),
                                .hold = seconds(arguments.follow_hold_seconds),
+                               .full_every = seconds(arguments.full_every_seconds),
+                               .prune = arguments.prunes ? prune : nullptr,
                                .lock_location = lock},
                               session.json);
   }
@@ -285,23 +296,8 @@ Status RemoveBackup(Runtime& runtime, Repository& repository, const BackupArgume
 }
 
 Status PruneBackups(Runtime& runtime, Repository& repository, const BackupArguments& arguments) {
-  constexpr uint64_t kDayMs = uint64_t{24} * 3600 * 1000;
-  backup::Retention retention{.newest = arguments.keep};
-  const uint64_t now_ms = backup::WallMs(runtime);
-  if (arguments.keep_days != 0) {
-    retention.taken_from_ms = now_ms - std::min(now_ms, arguments.keep_days * kDayMs);
-    // The earliest of those moments needs an older backup.
-    ORRERY_ASSIGN_OR_RETURN(const std::vector<backup::History> histories, LoadFollowed(runtime, repository));
-    for (const backup::History& history : histories) {
-      retention.ids.merge(history.BasesNeededFrom(MakeTimestamp(retention.taken_from_ms, 0)));
-    }
-  }
-  std::vector<std::string> ids;
-  const auto prune = [&]() -> Status {
-    ORRERY_ASSIGN_OR_RETURN(ids, OffLoop(runtime, [&] { return repository.Prune(retention, arguments.dry_run); }));
-    return Status::Ok();
-  };
-  ORRERY_RETURN_IF_ERROR(arguments.dry_run ? prune() : RemoveWithChanges(runtime, repository, prune));
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<std::string> ids, PruneWithChanges(runtime, repository, arguments.keep,
+                                                                               arguments.keep_days, arguments.dry_run));
   if (arguments.session.json) {
     Print("{}\n", DumpJson({{"removed", ids}, {"dry_run", arguments.dry_run}}));
     return Status::Ok();
@@ -389,6 +385,15 @@ int RunOnCluster(const BackupArguments& arguments) {
   });
 }
 
+/// Returns the group of the options.
+CLI::App* AddRetentionOptions(CLI::App& command, BackupArguments& arguments) {
+  CLI::App* kept = command.add_option_group("What to keep");
+  kept->add_option("--keep", arguments.keep, "So many of the newest backups")->check(CLI::Range(1, 1'000'000));
+  kept->add_option("--keep-days", arguments.keep_days, "What restores the last so many days, and the newest backup")
+      ->check(CLI::Range(1, 36500));
+  return kept;
+}
+
 void AddFollow(CLI::App& noun, const BackupArgumentsPtr& arguments, Action& action) {
   CLI::App* follow =
       AddClusterCommand(noun, arguments, "follow", "Store a cluster's changes, for `orrery restore --to`");
@@ -400,7 +405,11 @@ void AddFollow(CLI::App& noun, const BackupArgumentsPtr& arguments, Action& acti
                    "Seconds for which the cluster keeps changes while this is stopped")
       ->check(CLI::Range(10, 30 * 86400))
       ->capture_default_str();
-  follow->callback([arguments, &action] {
+  follow->add_option("--full-every", arguments->full_every_seconds, "Take a full backup every so many seconds")
+      ->check(CLI::Range(1, 366 * 86400));
+  const CLI::App* kept = AddRetentionOptions(*follow, *arguments);
+  follow->callback([arguments, kept, &action] {
+    arguments->prunes = kept->count_all() > 0;
     if (arguments->follow_hold_seconds < 2 * arguments->interval_seconds) {
       throw CLI::ValidationError("--hold", "must be at least twice --interval");
     }
@@ -471,11 +480,7 @@ void AddBackupCommands(CLI::App& app, Action& action) {
   RunLocally(*remove, arguments, action, backup::LocationUse::kWrite, RemoveBackup);
 
   CLI::App* prune = AddLocationCommand(*noun, *arguments, "prune", "Remove old backups that no kept one needs");
-  CLI::App* kept = prune->add_option_group("What to keep");
-  kept->add_option("--keep", arguments->keep, "So many of the newest backups")->check(CLI::Range(1, 1'000'000));
-  kept->add_option("--keep-days", arguments->keep_days, "What restores the last so many days, and the newest backup")
-      ->check(CLI::Range(1, 36500));
-  kept->require_option(1, 2);
+  AddRetentionOptions(*prune, *arguments)->require_option(1, 2);
   prune->add_flag("--dry-run", arguments->dry_run, "Only say what would be removed");
   RunLocally(*prune, arguments, action, backup::LocationUse::kWrite, PruneBackups);
 }

@@ -116,6 +116,28 @@ Status RemoveWithChanges(Runtime& runtime, backup::Repository& repository, const
   return Status::Ok();
 }
 
+Result<std::vector<std::string>> PruneWithChanges(Runtime& runtime, backup::Repository& repository, uint32_t keep,
+                                                  uint32_t keep_days, bool dry_run) {
+  constexpr uint64_t kDayMs = uint64_t{24} * 3600 * 1000;
+  backup::Retention retention{.newest = keep};
+  const uint64_t now_ms = backup::WallMs(runtime);
+  if (keep_days != 0) {
+    retention.taken_from_ms = now_ms - std::min(now_ms, keep_days * kDayMs);
+    // The earliest of those moments needs an older backup.
+    ORRERY_ASSIGN_OR_RETURN(const std::vector<History> histories, LoadFollowed(runtime, repository));
+    for (const History& history : histories) {
+      retention.ids.merge(history.BasesNeededFrom(MakeTimestamp(retention.taken_from_ms, 0)));
+    }
+  }
+  std::vector<std::string> ids;
+  const auto prune = [&]() -> Status {
+    ORRERY_ASSIGN_OR_RETURN(ids, OffLoop(runtime, [&] { return repository.Prune(retention, dry_run); }));
+    return Status::Ok();
+  };
+  ORRERY_RETURN_IF_ERROR(dry_run ? prune() : RemoveWithChanges(runtime, repository, prune));
+  return ids;
+}
+
 Status WithMoment(Runtime& runtime, backup::Repository& repository, const MomentChoice& choice,
                   const backup::JobOptions& job, const std::function<Status(const backup::Manifest& base)>& check,
                   const std::function<Status(backup::Repository&, backup::Manifest)>& use) {

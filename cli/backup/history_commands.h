@@ -20,6 +20,10 @@ Status VerifyChangesOf(Runtime& runtime, backup::Repository& repository, const s
                        const backup::JobOptions& job, bool is_quiet);
 /// Calls `remove`, and then removes the changes that only the removed backups could use.
 Status RemoveWithChanges(Runtime& runtime, backup::Repository& repository, const std::function<Status()>& remove);
+/// Removes the backups, with their changes, that are neither among the `keep` newest nor needed to restore the last
+/// `keep_days` days. Returns their ids. With `dry_run` it removes nothing. Suspends.
+Result<std::vector<std::string>> PruneWithChanges(Runtime& runtime, backup::Repository& repository, uint32_t keep,
+                                                  uint32_t keep_days, bool dry_run);
 
 /// The options that select the point in time to restore.
 struct MomentChoice {

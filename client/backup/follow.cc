@@ -99,22 +99,24 @@ class Follower {
     Notice("taking a backup first");
     ORRERY_ASSIGN_OR_RETURN(const auto lock,
                             options_.lock_location ? options_.lock_location() : std::unique_ptr<ObjectStore>());
-    open_.hold = fmt::format("follow-{:016x}", cluster_.NewId());
+    open_.hold = fmt::format("{}{:016x}", kFollowerHoldPrefix, cluster_.NewId());
     previous_.reset();
-    Status status = TakeBase();
+    // The follower's own hold tells the cluster what can be restored, so another one serves until there is a backup.
+    const VersionHold first_hold{.pd = *cluster_.pd(), .name = "begin-" + open_.hold};
+    Status status = TakeBase(first_hold);
     if (!status.ok()) Hold().Release(cluster_.Soon()).IgnoreError();  // The next attempt has its own.
+    first_hold.Release(cluster_.Soon()).IgnoreError();
     return status;
   }
 
-  Status TakeBase() {
+  Status TakeBase(const VersionHold& first_hold) {
     ORRERY_ASSIGN_OR_RETURN(const Timestamp now, cluster_.Now());
-    // As short as the backup's own hold, until an interval names it.
     const Duration ttl = options_.base.hold;
-    ORRERY_RETURN_IF_ERROR(SetHold(now, ttl));
+    ORRERY_RETURN_IF_ERROR(SetHold(first_hold, now, ttl));
     Task keeper = runtime_.domain.Spawn("follow: keeper", [&] {
       while (true) {
         runtime_.scheduler.SleepFor(ttl / kRaisesPerHoldMin);
-        SetHold(now, ttl).IgnoreError();  // If it is lost, the next one fails.
+        SetHold(first_hold, now, ttl).IgnoreError();  // If it is lost, the next one fails.
       }
     });
     ORRERY_ASSIGN_OR_RETURN(const Manifest base, CreateBackup(cluster_, repository_, options_.base));
@@ -127,8 +129,44 @@ class Follower {
     return Save({.at = base.at, .era = base.era});
   }
 
-  Status SetHold(Timestamp from, Duration ttl) const {
-    const Status status = Hold().Set(from, ttl, cluster_.Soon());
+  /// Runs beside Stream. A failure must not stop the changes from being stored, so it is only reported.
+  void KeepSchedule() {
+    bool is_pruned = !options_.prune;
+    for (;; runtime_.scheduler.SleepFor(RaiseEvery())) {
+      // Pruning comes first, because it may make room. It must not remove the changes that are still being written.
+      if (!is_pruned && open_.from >= base_.at) is_pruned = Attempt("removing old backups", options_.prune);
+      const Result<Timestamp> now = options_.full_every == Duration() ? Timestamp() : cluster_.Now();
+      if (!now.ok() || *now <= base_.at) continue;
+      if (milliseconds(PhysicalMs(*now) - PhysicalMs(base_.at)) < options_.full_every) continue;
+      if (Attempt("the scheduled backup", [this] { return TakeFurtherBackup(); })) is_pruned = !options_.prune;
+    }
+  }
+
+  bool Attempt(std::string_view what, const std::function<Status()>& work) {
+    const auto run = [&]() -> Status {
+      ORRERY_RETURN_IF_ERROR(CheckSameLocation());
+      ORRERY_ASSIGN_OR_RETURN(const auto lock,
+                              options_.lock_location ? options_.lock_location() : std::unique_ptr<ObjectStore>());
+      return work();
+    };
+    const Status status = run();
+    if (!status.ok()) Notice(fmt::format("{} has failed, and will be tried again: {}", what, status.ToString()));
+    return status.ok();
+  }
+
+  Status TakeFurtherBackup() {
+    ORRERY_ASSIGN_OR_RETURN(const Manifest taken, CreateBackup(cluster_, repository_, options_.base));
+    ORRERY_PROBE(runtime_.probes, "backup.scheduled");
+    Notice("took backup " + taken.id);
+    // After a change of history Stream ends, and nothing is pruned before a new chain has begun.
+    if (taken.history != history_) return {StatusCode::kCompacted, "the cluster has begun a new history"};
+    if (taken.at > base_.at) base_ = {.id = taken.id, .at = taken.at, .needs = taken.Needs()};
+    return Status::Ok();
+  }
+
+  Status SetHold(Timestamp from, Duration ttl) const { return SetHold(Hold(), from, ttl); }
+  Status SetHold(const VersionHold& hold, Timestamp from, Duration ttl) const {
+    const Status status = hold.Set(from, ttl, cluster_.Soon());
     return status.code() == StatusCode::kConflict ? Status(StatusCode::kCompacted, std::string(status.message()))
                                                   : status;
   }
@@ -147,12 +185,14 @@ class Follower {
 
   /// Nothing that is stored now can be restored unless the backup and every interval since are still there.
   Status CheckChain() const {
+    const std::string base_id = base_.id;
+    History history{.log = Log()};
     ORRERY_ASSIGN_OR_RETURN(const auto names, OffLoop(runtime_, [&] { return repository_.List(); }));
+    ORRERY_ASSIGN_OR_RETURN(history.intervals, OffLoop(runtime_, [&] { return history.log.List(); }));
+    if (base_.id != base_id) return Status::Ok();  // The lists are older than a scheduled backup.
     if (!AreFinished({base_.id}, names) || !AreFinished(base_.needs, names)) {
       return {StatusCode::kCompacted, "backup " + base_.id + ", or one that it needs, was removed"};
     }
-    History history{.log = Log()};
-    ORRERY_ASSIGN_OR_RETURN(history.intervals, OffLoop(runtime_, [&] { return history.log.List(); }));
     const std::vector<IntervalName> chain = history.Chain(base_, open_.from);
     const Timestamp reached = chain.empty() ? base_.at : chain.back().to;
     if (reached >= open_.from) return Status::Ok();
@@ -163,7 +203,7 @@ class Follower {
   /// Before each write. A directory whose mount has come or gone takes writes without an error.
   Status CheckSameLocation() const {
     if (!previous_) return Status::Ok();
-    Status found = OffLoop(runtime_, [&] { return Log().Load(*previous_).status(); });
+    Status found = OffLoop(runtime_, [log = Log(), previous = *previous_] { return log.Load(previous).status(); });
     if (found.code() != StatusCode::kCorruption) return found;
     ORRERY_PROBE(runtime_.probes, "backup.location_changed");
     return {StatusCode::kCompacted, std::string(found.message())};
@@ -183,6 +223,8 @@ class Follower {
       // If the hold is lost, the next Save fails.
       for (;; runtime_.scheduler.SleepFor(RaiseEvery())) RaiseHold().IgnoreError();
     });
+    const bool has_schedule = options_.full_every != Duration() || options_.prune;
+    const Task schedule = has_schedule ? runtime_.domain.Spawn("follow: schedule", [this] { KeepSchedule(); }) : Task();
     for (Instant next_check = next_save + RaiseEvery();;) {
       if (runtime_.clock.Now() >= next_check) {
         ORRERY_RETURN_IF_ERROR(CheckChain());

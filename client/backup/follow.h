@@ -17,6 +17,11 @@ struct FollowOptions {
   bool is_retry = false;
   Duration interval = seconds(5);  ///< The time between two stored intervals. Must be positive.
   Duration hold = hours(1);        ///< How long the cluster keeps changes while nobody follows. Must be positive.
+  /// A further full backup is taken whenever the newest one is this old. Zero: never.
+  Duration full_every{};
+  /// Removes expired backups, with the location locked. It is called at the start and after each further backup, and
+  /// again after a failure. May suspend. May be empty.
+  std::function<Status()> prune = {};
   /// Called with each timestamp up to which the changes have become durable. Must not suspend. May be empty.
   std::function<void(Timestamp)> saved = {};
   /// Locks the location against other writers of backups until its result is destroyed. May suspend. May be empty.

@@ -187,6 +187,23 @@ class Restoring(FeedCase):
         follower.send_signal(signal.SIGCONT)
         self.await_stored(cluster)
 
+    def test_a_follower_takes_and_prunes_backups_and_reports_its_progress(self):
+        def backups():
+            listed = capture([ORRERY, "backup", "list", self.location, "-o", "json"]).output  # It may meet a removal.
+            return {backup["id"] for backup in json.loads(listed or "[]") if backup["state"] == "finished"}
+
+        cluster = self.cluster_of(1)
+        self.transact(cluster, "put a 1")
+        follower = self.follow(cluster, "--hold", 10)
+        (first,) = backups()
+        stop(follower)
+        self.follow(cluster, "--hold", 10, "--full-every", 1, "--keep", 2)
+        self.until("the first backup is pruned", lambda: (now := backups()) and first not in now)
+        self.transact(cluster, "put b 2")
+        self.assertRegex(self.restored(cluster, self.await_stored(cluster), "copy", "--raw-keys", "none"), r"(?s)a.*1.*b.*2")
+        self.assertNotIn("trying again", "".join(self.lines("moments.errors")))
+        self.until("the metric", lambda: b"orrery_restorable_timestamp_seconds 1" in cluster.page(1, "/metrics"))
+
     def test_the_manual_undoes_a_flushall(self):
         cluster, rescue = self.cluster_of(1), self.cluster_of(1)
         cluster.redis(1, ["SET greeting hello", "HSET cart apples 1"])

@@ -38,6 +38,7 @@ Status FeedWorkload::Follow(Step& step) {
       .scope = {.prefix = Prefix()},
       .interval = interval,
       .hold = kFollowHolds.at(step.draw.Below(kFollowHolds.size()))};
+  if (step.draw.Chance(0.5)) follow.full_every = interval;
   backup::JobOptions& job = follow.base.job;
   DrawJobSizes(step.draw, client.runtime.probes, row_bytes, 30, job);
   const backup::JobOptions undisturbed = job;
