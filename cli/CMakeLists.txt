@@ -20,6 +20,7 @@ orrery_library(orrery_cli
     ctl/gc_control.cc ctl/health_control.cc ctl/hot_control.cc ctl/keyspace_control.cc ctl/maintenance_control.cc ctl/member_control.cc
     ctl/operator_control.cc ctl/placement_control.cc ctl/region_control.cc ctl/status_control.cc ctl/store_control.cc
     ctl/diagnostics_control.cc ctl/init_control.cc ctl/named_store.cc ctl/upgrade_control.cc
+    ctl/local_stop.cc ctl/reconcile_control.cc ctl/reconcile_plan.cc ctl/reconciler.cc
     serve/dev_command.cc serve/dev_security.cc serve/host_command.cc serve/shard_folders.cc
     serve/open_ports.cc serve/redis_command.cc serve/spawn_self.cc serve/store_command.cc serve/this_machine.cc
     serve/derived_addresses.cc serve/store_settings.cc
@@ -48,5 +49,5 @@ install(TARGETS orrery RUNTIME DESTINATION bin)
 orrery_test(orrery_cli_test
   SOURCES
     backup/record_sorter_test.cc cli_test.cc common/moment_test.cc kv/load_test.cc kv/records_test.cc serve/open_ports_test.cc
-    serve/this_machine_test.cc
+    ctl/reconcile_plan_test.cc serve/this_machine_test.cc
   LIBRARIES orrery_cli)

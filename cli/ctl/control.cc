@@ -21,6 +21,7 @@
 #include "cli/ctl/init_control.h"
 #include "cli/ctl/maintenance_control.h"
 #include "cli/ctl/placement_control.h"
+#include "cli/ctl/reconcile_control.h"
 #include "cli/ctl/upgrade_control.h"
 #include "client/state_hashes.h"
 #include "runtime/clock.h"
@@ -238,6 +239,7 @@ void AddControlCommands(CLI::App& app, Action& action) {
   const auto arguments = std::make_shared<ControlArguments>();
 
   AddInitCommand(*control, action);
+  AddReconcileCommand(*control, action);
   AddCommand(
       *control, arguments, action, "members",
       "List all processes of the cluster (`member` manages those of the placement driver)",

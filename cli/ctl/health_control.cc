@@ -14,6 +14,7 @@
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
 #include "cli/common/pd_session.h"
+#include "cli/ctl/local_stop.h"
 #include "cli/ctl/named_store.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/fiber/task_group.h"
@@ -36,6 +37,7 @@ struct HealthArguments {
   bool wait = false;
   bool no_wait = false;
   bool end = false;
+  bool is_local = false;
   int exit_code = kExitOk;  ///< Of a command that has run to its end.
 };
 
@@ -250,6 +252,7 @@ void AddHealthCommands(CLI::App& control, Action& action) {
     AddSessionOptions(*verb, arguments->session);
     verb->callback([arguments, &action, command] {
       action = [arguments, command] {
+        if (arguments->is_local) return CheckLocalStop(arguments->session, arguments->store, arguments->wait);
         arguments->session.awaits_stores = arguments->wait;
         const int code = RunSession(arguments->session, [&](Session& session) { return command(session, *arguments); });
         return code == kExitOk ? arguments->exit_code : code;
@@ -264,6 +267,8 @@ void AddHealthCommands(CLI::App& control, Action& action) {
   CLI::App* can_stop = add(
       store, "can-stop", "Check that every region keeps a majority without a store; exits with 6 if not", CheckCanStop);
   can_stop->add_flag("--wait", arguments->wait, "Wait until it does, up to --timeout");
+  can_stop->add_flag("--local", arguments->is_local,
+                     "For a stop hook: let the store on this machine judge, which needs no name server");
   CLI::App* maintenance =
       add(store, "maintenance", "Keep leaders off a store, also across its restarts", SetMaintenance);
   maintenance->add_flag("--end", arguments->end, "Let it lead again");

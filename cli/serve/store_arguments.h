@@ -22,6 +22,7 @@ struct StoreArguments {
   bool only_pd = false;  ///< `orrery pd`.
   std::string join;      ///< A list of addresses.
   std::string advertise;
+  std::string client_host;  ///< The host that clients are told of; empty: that of `advertise`.
   std::string certificates;
   std::vector<std::string> settings;  ///< KEY=VALUE.
   bool rejoins = false;

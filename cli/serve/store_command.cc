@@ -179,7 +179,8 @@ void ListenApart(const std::string& listen_address, const StoreConfig& config, c
     return !arguments.advertise.empty() && address.starts_with(config.address.substr(0, config.address.rfind(':') + 1));
   };
   for (const auto& [protocol, address] : config.doors) {
-    if (protocol != kRedisDoor || is_advertised(address)) listen_here(address);
+    const bool is_announced = !arguments.client_host.empty() && address.starts_with(arguments.client_host + ":");
+    if (protocol != kRedisDoor || is_advertised(address) || is_announced) listen_here(address);
   }
   if (is_advertised(config.status_address)) listen_here(config.status_address);
 }
@@ -449,6 +450,11 @@ void AddJoinOptions(CLI::App& command, StoreArguments& arguments) {
       ->type_name("HOST[:PORT]")
       ->check(NotEmptyCheck())
       ->excludes("--address");
+  command
+      .add_option("--advertise-clients", arguments.client_host,
+                  "The name that Redis and TiKV clients are told instead (ORRERY_ADVERTISE_CLIENTS)")
+      ->type_name("HOST")
+      ->check(NotEmptyCheck());
   command
       .add_option("--certificates", arguments.certificates,
                   "Speak TLS on all ports, with the files of `orrery cert` in this directory (ORRERY_CERTIFICATES)")

@@ -36,6 +36,7 @@ Status ReadEnvironment(StoreArguments& arguments) {
     if (value.empty()) value = EnvironmentValue(variable);
   };
   if (arguments.address.empty()) fill(arguments.advertise, "ORRERY_ADVERTISE");
+  fill(arguments.client_host, "ORRERY_ADVERTISE_CLIENTS");
   fill(arguments.certificates, kCertificatesVariable);
   fill(arguments.data_directory, "ORRERY_DATA_DIR");
   fill(arguments.listen_address, "ORRERY_LISTEN_ADDRESS");
@@ -73,18 +74,27 @@ Status ReadAdvertised(StoreArguments& arguments, int default_port) {
 Status DeriveDefaultPorts(StoreArguments& arguments) {
   const size_t colon = arguments.address.rfind(':');
   const int shift = std::stoi(arguments.address.substr(colon + 1)) - kDefaultStorePort;
-  const auto derive = [&](std::string& address, const std::string& name, int usual) {
+  const std::string own_host = arguments.address.substr(0, colon);
+  const std::string client_host = arguments.client_host.empty() ? own_host : arguments.client_host;
+  if (!AddressCheck()(client_host + ":1").empty()) {
+    return WrongSetting(
+        fmt::format("--advertise-clients or ORRERY_ADVERTISE_CLIENTS: \"{}\" is not a host without a port",
+                    Printable(client_host)));
+  }
+  // The clients' host may be that of a load balancer.
+  if (client_host != own_host && arguments.listen_address.empty()) arguments.listen_address = arguments.address;
+  const auto derive = [&](std::string& address, const std::string& host, const std::string& name, int usual) {
     constexpr int kPortMax = 65535;
     if (!address.empty()) return Status::Ok();
-    address = arguments.address.substr(0, colon + 1) + std::to_string(usual + shift);
+    address = host + ":" + std::to_string(usual + shift);
     if (usual + shift >= 1 && usual + shift <= kPortMax) return Status::Ok();
     return WrongSetting(
         fmt::format("--advertise {} shifts port {} to {}: choose a port nearer to {}, or give --{}-address",
                     arguments.address, usual, usual + shift, kDefaultStorePort, name));
   };
-  ORRERY_RETURN_IF_ERROR(derive(arguments.status_address, "status", kDefaultStatusPort));
+  ORRERY_RETURN_IF_ERROR(derive(arguments.status_address, own_host, "status", kDefaultStatusPort));
   for (const auto& [door, port] : kDefaultDoorPorts) {
-    ORRERY_RETURN_IF_ERROR(derive(arguments.client_addresses[door], door, port));
+    ORRERY_RETURN_IF_ERROR(derive(arguments.client_addresses[door], client_host, door, port));
   }
   return Status::Ok();
 }
@@ -262,6 +272,8 @@ Result<StoreSettings> LoadStoreSettings(const StoreArguments& given) {
     settings.join = *std::move(join);
     ORRERY_RETURN_IF_ERROR(CheckJoinFlags(arguments));
     ORRERY_RETURN_IF_ERROR(DeriveDefaultPorts(arguments));
+  } else if (!given.client_host.empty()) {
+    return WrongSetting("--advertise-clients needs --join: a cluster file names each store's client addresses");
   } else if (given.rejoins) {
     return WrongSetting("--rejoin needs --join: a store of a cluster file gets a new id through --id and --new");
   }

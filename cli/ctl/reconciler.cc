@@ -1,0 +1,222 @@
+#include "cli/ctl/reconciler.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <set>
+#include <utility>
+
+#include "api/access/access_denied.h"
+#include "api/kv_api.h"
+#include "cli/common/output.h"
+#include "client/caller.h"
+#include "runtime/address_book.h"
+#include "runtime/base/escape.h"
+#include "runtime/clock.h"
+#include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/task_group.h"
+#include "runtime/runtime.h"
+#include "server/join/founding.h"
+#include "server/page/cluster_survey.h"
+
+namespace orrery::cli {
+namespace {
+
+constexpr Duration kLookAgainAfter = seconds(1);
+constexpr Duration kRequestPatience = seconds(5);
+/// A start and an election are over by then.
+constexpr Duration kStaysDownAfter = seconds(30);
+/// The number of names that are looked up after the wanted ones. Processes that wait for a machine have no name.
+constexpr uint32_t kNextNames = 8;
+constexpr uint32_t kFounders = 3;
+
+void Say(const std::string& line) {
+  Print("{}\n", EscapeLine(line));
+  std::fflush(stdout);
+}
+
+std::set<uint32_t> FirstAndNextNumbers(const WantedStores& wanted) {
+  std::set<uint32_t> numbers;
+  for (uint32_t number = 0; number < std::min(wanted.count, kFounders); ++number) numbers.insert(number);
+  for (uint32_t next = 0; next < kNextNames; ++next) numbers.insert(wanted.count + next);
+  return numbers;
+}
+
+/// Fills in what the name server says about these numbers. Returns whether it has denied all. Suspends.
+bool LookUp(Runtime& runtime, joining::Dialer& dialer, const WantedStores& wanted, const std::set<uint32_t>& numbers,
+            Observation& seen) {
+  const Deadline deadline = Deadline::After(runtime.clock.Now(), kRequestPatience);
+  size_t denied = 0;
+  TaskGroup lookups(runtime.domain, "lookups", numbers.size());
+  for (const uint32_t number : numbers) {
+    lookups.Spawn({"name", number}, [&, number] {
+      const StatusCode code = dialer.Resolve(wanted.AddressOf(number), deadline).code();
+      denied += code == StatusCode::kNotFound ? 1 : 0;
+      if (number < wanted.count) seen.knows_names |= code == StatusCode::kOk;
+      if (number >= wanted.count && code != StatusCode::kNotFound) seen.surplus.push_back(number);
+    });
+  }
+  lookups.JoinAll();
+  std::ranges::sort(seen.surplus);
+  return denied == numbers.size();
+}
+
+uint64_t SurplusReplicas(const WantedStores& wanted, const Observation& seen) {
+  uint64_t replicas = 0;
+  for (const NumberedStore& store : seen.stores) replicas += store.number < wanted.count ? 0 : store.replicas;
+  return replicas;
+}
+
+/// Waiting does not mend these.
+bool IsFinal(const Status& status) {
+  return status.code() == StatusCode::kInvalidArgument || status.code() == StatusCode::kWrongTarget ||
+         IsAccessDenied(status);
+}
+
+}  // namespace
+
+bool AreAllNamesDenied(Runtime& runtime, joining::Dialer& dialer, const WantedStores& wanted) {
+  Observation unused;
+  return LookUp(runtime, dialer, wanted, FirstAndNextNumbers(wanted), unused);
+}
+
+Status Reconciler::Run() {
+  Deadline until = Deadline::After(runtime_.clock.Now(), goal_.patience);
+  Instant not_down_at = runtime_.clock.Now();
+  uint64_t fewest_replicas = UINT64_MAX;
+  for (std::string said;; runtime_.scheduler.SleepFor(kLookAgainAfter)) {
+    ORRERY_ASSIGN_OR_RETURN(const Observation seen, Observe());
+    const Instant now = runtime_.clock.Now();
+    if (seen.state != ClusterState::kDown) not_down_at = now;
+    const ReconcilePlan plan = PlanReconciling(goal_.step, goal_.stores, seen, now - not_down_at > kStaysDownAfter);
+    ORRERY_RETURN_IF_ERROR(plan.refusal);
+    const Status done = CarryOut(plan);
+    if (IsFinal(done)) return done;
+    const std::string note = done.ok() ? plan.note : std::string(done.message());
+    if (std::exchange(said, note) != note && !note.empty()) Say(note);
+    if (done.ok() && plan.is_done) return Status::Ok();
+    const uint64_t replicas = SurplusReplicas(goal_.stores, seen);
+    if (seen.state == ClusterState::kServing && replicas < fewest_replicas) {
+      fewest_replicas = replicas;
+      until = Deadline::After(now, goal_.patience);
+    }
+    if (until.PassedAt(runtime_.clock.Now())) return {StatusCode::kTimeout, note};
+  }
+}
+
+Result<Observation> Reconciler::Observe() {
+  const WantedStores& wanted = goal_.stores;
+  Observation seen;
+  std::vector<std::string> addresses = WantedAddresses();
+  std::set<uint32_t> numbers = FirstAndNextNumbers(wanted);
+  for (auto next = numbers.lower_bound(wanted.count); next != numbers.end(); ++next) {
+    addresses.push_back(wanted.AddressOf(*next));
+  }
+  joining::Greetings greetings = joining::GreetAll(runtime_, dialer_, addresses, Soon(), joining::kGreetingGrace);
+  ORRERY_ASSIGN_OR_RETURN(const ClusterId cluster, joining::CommonCluster(greetings));
+  if (cluster.valid()) {
+    ORRERY_RETURN_IF_ERROR(AskStores(cluster, joining::StoresAmong(greetings, cluster), seen));
+  } else {
+    std::erase_if(greetings, [&](const auto& one) { return wanted.NumberOf(one.address).value_or(0) >= wanted.count; });
+    seen.silence = joining::DescribeAbsentees(greetings);
+    if (std::ranges::all_of(greetings, [](const auto& one) { return one.greeting.ok(); })) {
+      seen.state = ClusterState::kNeverFounded;
+    }
+  }
+  for (const NumberedStore& store : seen.stores) {
+    if (store.number >= wanted.count) numbers.insert(store.number);
+  }
+  LookUp(runtime_, dialer_, wanted, numbers, seen);
+  return seen;
+}
+
+Status Reconciler::AskStores(ClusterId cluster, const std::vector<StoreAddress>& answering, Observation& seen) {
+  ORRERY_ASSIGN_OR_RETURN(const joining::ClusterLine line, dialer_.LineTo(cluster));
+  std::vector<StoreId> asked;
+  for (const auto& [store, address] : answering) {
+    line.runtime.addresses.AddFallback(NodeIdOf(store), address);
+    asked.push_back(store);
+  }
+  line_.emplace(line);
+  pd_.emplace(line.runtime, line.rpc, asked);
+  const auto add = [&](StoreId id, const std::string& address, StoreCondition condition, uint32_t replicas) {
+    if (condition == StoreCondition::kTombstone) return;
+    line.runtime.addresses.AddFallback(NodeIdOf(id), address);
+    if (const auto number = goal_.stores.NumberOf(address)) seen.stores.push_back({*number, id, condition, replicas});
+  };
+  const Result<PdOverview> overview = pd_->Overview(Soon());
+  if (IsAccessDenied(overview.status())) return overview.status();
+  seen.state = overview.ok() ? ClusterState::kServing : ClusterState::kDown;
+  if (overview.ok()) {
+    for (const StoreOverview& one : overview->stores) add(one.store, one.address, one.condition(), one.replicas);
+    return Status::Ok();
+  }
+  const RpcReply local =
+      Caller(line.runtime, line.rpc).CallOnce(asked.front(), {KvMethod::kRegions, Encode(RegionsRequest())}, Soon());
+  const RegionsResponse known = Decode<RegionsResponse>(local.payload).value_or(RegionsResponse());
+  for (const StoreAddress& one : known.stores) add(one.store, one.address, StoreCondition::kUnknown, 0);
+  return Status::Ok();
+}
+
+Status Reconciler::CarryOut(const ReconcilePlan& plan) {
+  if (plan.founds) ORRERY_RETURN_IF_ERROR(Found());
+  const auto change = [this](PdMethod method, const std::vector<StoreId>& stores, std::string_view done) {
+    for (const StoreId store : stores) {
+      ORRERY_RETURN_IF_ERROR(pd_->ChangeStore(method, store, Soon()).Wrap("store " + ToString(store)));
+      Say(fmt::format("store {} {}", store.value(), done));
+    }
+    return Status::Ok();
+  };
+  ORRERY_RETURN_IF_ERROR(change(PdMethod::kKeepStore, plan.keep, "stays, so its drain is cancelled"));
+  // Settings that cannot be changed yet must not hold up the stores.
+  Status set = plan.sets_settings ? SetSettings() : Status::Ok();
+  ORRERY_RETURN_IF_ERROR(change(PdMethod::kDrainStore, plan.drain, "is being drained"));
+  ORRERY_RETURN_IF_ERROR(change(PdMethod::kRemoveStore, plan.remove, "is removed"));
+  return set;
+}
+
+Status Reconciler::Found() {
+  const std::vector<std::string> addresses = WantedAddresses();
+  ORRERY_ASSIGN_OR_RETURN(const joining::FoundedCluster founded,
+                          joining::FoundCluster(runtime_, dialer_, addresses, true, Soon()));
+  if (!founded.existed) Say(fmt::format("cluster {} is founded", founded.cluster.value()));
+  if (founded.not_finalized.code() != StatusCode::kVersionMismatch) ORRERY_RETURN_IF_ERROR(founded.not_finalized);
+  return joining::AwaitEndpoints(runtime_, dialer_, founded.cluster, addresses, Soon());
+}
+
+/// Below cluster version 5 most settings are each store's own, so it is enough that all stores have the wanted values.
+Status Reconciler::SetSettings() {
+  if (goal_.settings.empty()) return Status::Ok();
+  ORRERY_ASSIGN_OR_RETURN(const ClusterSettings present, ReadSettings(*pd_, Soon()));
+  ClusterSurvey survey({.runtime = line_->runtime, .store = nullptr, .rpc = line_->rpc, .pd = &*pd_});
+  ClusterSettings changes;
+  for (const auto& [name, value] : goal_.settings) {
+    const auto decided = present.find(name);
+    if (decided == present.end() && survey.findings().stores.empty()) survey.Run();
+    const auto has_other_value = [&name = name, &value = value](const StoreFindings& store) {
+      if (!store.process) return false;
+      const SettingMap own = SettingMapOf(store.process->own_settings());
+      return own.contains(name) && own.at(name).text != value;
+    };
+    const bool differs = decided == present.end() ? std::ranges::any_of(survey.findings().stores, has_other_value)
+                                                  : decided->second != value;
+    if (differs) changes[name] = value;
+  }
+  if (changes.empty()) return Status::Ok();
+  ORRERY_RETURN_IF_ERROR(ChangeSettings(*pd_, changes, Soon()).status());
+  for (const auto& [name, value] : changes) Say(fmt::format("{} is set to {}", name, value));
+  return Status::Ok();
+}
+
+std::vector<std::string> Reconciler::WantedAddresses() const {
+  std::vector<std::string> addresses(goal_.stores.count);
+  for (uint32_t number = 0; number < addresses.size(); ++number) addresses[number] = goal_.stores.AddressOf(number);
+  return addresses;
+}
+
+Deadline Reconciler::Soon() const {
+  return Deadline::After(runtime_.clock.Now(), kRequestPatience);
+}
+
+}  // namespace orrery::cli
