@@ -31,7 +31,7 @@ class Chart(unittest.TestCase):
     def test_the_defaults_are_secure_and_keep_stores_apart(self):
         objects = rendered()
         self.assertCountEqual(objects, ["StatefulSet/db", "Service/db", "Service/db-stores", "PodDisruptionBudget/db",
-                                        "Job/db-init", "Job/db-drain", "Job/db-remove"])
+                                        "ConfigMap/db-settings", "Job/db-init", "Job/db-drain", "Job/db-remove"])
         user, group = re.search(r"USER (\d+):(\d+)", (ROOT / "deploy/container/Containerfile").read_text()).groups()
         for part in ("auth.required=true", "scheme: HTTPS", "podAntiAffinity", "host=$(NODE)", f"runAsUser: {user}",
                      f"fsGroup: {group}"):
@@ -42,7 +42,7 @@ class Chart(unittest.TestCase):
     def test_only_an_installation_founds_and_restores(self):
         restoring = "restore.to=latest,backup.url=s3://bucket/db,stores=4"
         self.assertRegex(rendered(values=restoring)["Job/db-init"],
-                         r"(?s)- restore\s+- s3://bucket/db\s+- --to\s+- latest.*db-3\.")
+                         r"(?s)- restore\s+- s3://bucket/db\s+- --to\s+- latest.*- install.*--stores=4")
         self.assertNotIn("Job/db-init", rendered("--is-upgrade", values=f"{restoring},backup.follow=true"))
         self.assertNotIn("Job/db-init", rendered(values="init=false"))
 
@@ -53,12 +53,37 @@ class Chart(unittest.TestCase):
     def test_settings_become_toml(self):
         stores = rendered("--set-json", 'settings={"raft": {"log_entries_max": 20000000}, "placement": {"leader_zones": ["a"]}}')
         self.assertIn("--set=raft.log_entries_max=20000000", stores["StatefulSet/db"])
-        self.assertIn(r'--set=placement.leader_zones=[\"a\"]', stores["StatefulSet/db"])
+        self.assertIn(r'shared: "placement.leader_zones=[\"a\"]"', stores["ConfigMap/db-settings"])
+        for job in ("Job/db-drain", "Job/db-init", "Job/db-remove"):
+            self.assertRegex(stores[job], r"--set=placement.leader_zones=.*\s+.*--set=raft.log_entries_max")
+
+    def test_repairs_and_the_cluster_s_settings_change_no_pod(self):
+        changed = rendered(values="repair=true,settings.placement.replicas=3,settings.redis.standalone=true")
+        self.assertEqual(changed["StatefulSet/db"], rendered()["StatefulSet/db"])
+        self.assertIn('repair: ""', changed["ConfigMap/db-settings"])
+        self.assertNotIn("Job/db-remove", changed)
+
+    def test_the_values_that_chart_0_4_0_lacks_may_be_missing(self):
+        newer = ("repair", "podAnnotations", "serviceAccountName", "priorityClassName", "runAsUser", "runAsGroup", "external",
+                 "backup.fullEverySeconds", "backup.keepDays")
+        following = "backup.follow=true,backup.claim=a"
+        self.assertEqual(rendered(values=",".join([following, *(f"{name}=null" for name in newer)])), rendered(values=following))
+
+    def test_argo_cd_runs_every_job_as_a_hook_and_the_first_needs_no_issued_certificate(self):
+        objects = rendered(values="tls.secret=,tls.issuer=ca")
+        for job, phase in (("drain", "PreSync"), ("init", "Sync"), ("remove", "PostSync")):
+            self.assertIn(f"argocd.argoproj.io/hook: {phase}\n", objects[f"Job/db-{job}"])
+            self.assertEqual("optional: true" in objects[f"Job/db-{job}"], job == "drain")
 
     def test_the_options_add_their_objects(self):
         objects = rendered(values="tls.secret=,tls.issuer=ca,tls.hosts={db.example},backup.follow=true,backup.url=s3://bucket,"
+                                  "backup.keepDays=7,external.domain=out.example,external.annotations.name=$(HOST),"
                                   "backup.secret=aws,monitoring.prometheus=true,monitoring.dashboard=true,monitoring.labels.a=b")
         self.assertIn('"db.example"', objects["Certificate/db-store-any"])
+        self.assertIn('"*.out.example"', objects["Certificate/db-store-any"])
+        self.assertRegex(objects["Service/db-2"], r'(?s)"name":"db-2.out.example".*LoadBalancer.*pod-name: db-2')
+        self.assertIn("--keep-days=7", objects["Deployment/db-backup"])
+        self.assertNotIn('job="orrery"', objects["PrometheusRule/db"])
         self.assertIn("orrery://user/root", objects["Certificate/db-user-root"])
         self.assertIn('secretRef: {name: "aws"}', objects["Deployment/db-backup"])
         self.assertIn('replacement: "default/db"', objects["PodMonitor/db"])
@@ -77,6 +102,8 @@ class Chart(unittest.TestCase):
             "resources.limits.memory=4GiB": "limits.memory", "backup.follow=true": "backup.claim",
             "restore.to=latest,backup.claim=a,backup.follow=true": "backup.follow", "stopWaitSeconds=0": "stopWaitSeconds",
             "restore.to=latest,backup.claim=a,init=false": "init=true", "backup.url=/mnt": "backup.url",
+            "image.tag=0.4.0": "image.tag", "runAsUser=0": "runAsUser",
+            "tls.secret=,tls.insecure=true,external.domain=a": "external.domain",
         }.items():
             with self.subTest(values):
                 done = helm(values=values)

@@ -24,13 +24,46 @@ def install(release: Release) -> None:
         expect(status_page("db-0", "/metrics")[0] == 401, "the metrics need no credentials")
 
 
+def typo(release: Release) -> None:
+    """A first installation with a wrong setting creates no store, and an upgrade corrects it."""
+    release.start_over()
+    release.page.run("Install", 0)
+    words = "db deploy/helm/orrery --values site.yaml --set tls.secret=db-certs --wait --set settings.storage"
+    page.expect_refusal(f"helm install {words}.compres=true", "db-drain", "compres")
+    expect(not cluster.objects("statefulsets,pvc"), "the refused installation has created stores")
+    page.shell(f"helm upgrade {words}.compress=true")
+    release.expect_stores(3)
+
+
+def earlier(release: Release) -> None:
+    """A release of the chart of 0.4.0 is upgraded in place, with its values."""
+    release.start_over()
+    release.page.run("Install", 0)
+    page.shell(f"mkdir earlier && tar -C earlier -xf {layout.EARLIER_CHART}\n"
+               "helm install db earlier/deploy/helm/orrery --values site.yaml --wait "
+               "--set tls.secret=db-certs,settings.placement.versions_kept_ms=20m")
+    release.take_into_use()
+    with release.loaded():
+        page.shell("helm upgrade db deploy/helm/orrery --reuse-values --wait")
+        release.expect_stores(3)
+    expect(ctl("config", "show")["versions_kept_ms"] == "1200000", "the cluster has lost a setting")
+
+
 def reinstall(release: Release) -> None:
-    """Uninstalling keeps the volumes, and a new installation finds the cluster on them."""
+    """Uninstalling keeps the volumes. A new installation finds the cluster on them, or names the pods that it lacks."""
     release.need()
     release.page.run("Uninstalling", 0)
     eventually("the end of the pods", lambda: not cluster.pods())
     release.page.run("Install", 1)
     kubectl("wait", "--for=condition=Complete", "job/db-init", "--timeout=300s")
+    page.shell("helm upgrade db deploy/helm/orrery --reuse-values --set stores=4 --wait")
+    release.page.run("Uninstalling", 0)
+    eventually("the end of the pods", lambda: not cluster.pods())
+    page.shell("helm install db deploy/helm/orrery --values site.yaml --set tls.secret=db-certs")
+    kubectl("wait", "--for=condition=Failed", "job/db-init", "--timeout=300s")
+    expect("db-3" in kubectl("logs", "job/db-init"), "the installation does not name the missing pod")
+    for count in (4, 3):
+        page.shell(f"helm upgrade db deploy/helm/orrery --reuse-values --set stores={count} --wait")
     release.expect_stores(3)
     release.redis.check_acknowledged()
 
@@ -39,19 +72,43 @@ def bank_accounts() -> str:
     return kubectl("exec", "db-0", "--", "orrery", "kv", "scan", "--txn", "--prefix", "orrery-workload/", "-o", "json")
 
 
+def recovery(release: Release) -> None:
+    """After the loss of two volumes, the manual's steps recover the cluster from the third, and say what they may lose."""
+    release.install()  # The manual names the founders' ids.
+    ctl("checksum")  # The survivor then has every acknowledged write.
+    kubectl("delete", "pvc/data-db-1", "pvc/data-db-2", "pod/db-1", "pod/db-2", "--now")
+    said = release.page.run("Recovering from a lost majority", count=3)
+    expect("may" in said and "lost" in said, f"the plan does not say what may be lost: {said}")
+    release.expect_stores(3)
+    expect(len(ctl("member", "list")["members"]) == 3, "the placement driver has not grown again")
+    release.redis.check_acknowledged()
+
+
+def list_backups(*words: str) -> str:
+    return str(capture(["kubectl", "exec", "deploy/db-backup", "--", "orrery", "backup", "list", "/backup/orrery", *words,
+                        "--key-file", "/master-key/master.key"], 60).output)
+
+
+def finished_backups() -> set[str]:
+    return {backup["id"] for backup in json.loads(list_backups("-o", "json") or "[]") if backup["state"] == "finished"}
+
+
 def restorable_seconds() -> int:
     """The latest moment that the follower has stored, or 0."""
-    metrics = capture(["kubectl", "exec", "deploy/db-backup", "--", "orrery", "backup", "list", "/backup/orrery", "--metrics",
-                       "--key-file", "/master-key/master.key"], 60).output
+    metrics = list_backups("--metrics")
     return max((int(line.split()[-1]) for line in metrics.splitlines() if line.startswith("orrery_backup_restorable")), default=0)
 
 
 def restore(release: Release) -> None:
-    """After the loss of every volume, a new installation restores all that the follower has stored."""
+    """After the loss of every volume, a new installation restores a scheduled backup and the changes after it."""
     release.need()
     with release.loaded():
         release.page.run("Backups")
         eventually("the follower's first backup", restorable_seconds)
+        first = finished_backups()
+        page.shell("helm upgrade db deploy/helm/orrery --reuse-values --wait "
+                   "--set 'backup.fullEverySeconds=10,backup.keepDays=0,backup.flags={--keep=1,--hold=60}'")
+        eventually("a scheduled backup instead of the first", lambda: (now := finished_backups()) and not now & first)
         writes = release.tally.writes
         eventually("writes after the backup", lambda: release.tally.writes > writes + 20)
     accounts = bank_accounts()

@@ -9,6 +9,7 @@ INPUT = TOP / "input"
 WORK = TOP / "work"
 
 PACKAGE, BASE = INPUT / "orrery.deb", INPUT / "base.tar"
+EARLIER_CHART = INPUT / "earlier.tar"  # The folder deploy of release 0.4.0.
 LOGS = WORK / "logs"
 UNPACKED = WORK / "unpacked"  # The package, for the clients.
 VOLUMES = WORK / "volumes"

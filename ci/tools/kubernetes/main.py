@@ -14,9 +14,10 @@ import shutil
 import sys
 from collections.abc import Iterator, Sequence
 
-from common import BUILD, ROOT, Failure, choose, run_main, say, stage, start, stop, table, wait_for
+from common import BUILD, ROOT, Failure, choose, must, run_main, say, stage, start, stop, table, wait_for
 from kubernetes import base_image, layout, package, tools
 from kubernetes.suite import STEPS
+from nightly.upgrade import RELEASES
 
 FOLDER = BUILD / "kubernetes"
 WORK, INPUT = FOLDER / "work", FOLDER / "input"
@@ -51,6 +52,7 @@ def make_inputs(programs: pathlib.Path | None) -> None:
         made = INPUT / layout.PACKAGE.name
         package.from_programs(programs.resolve(), made) if programs else package.from_release_build(made)
         shutil.copyfile(base_image.make_base(made), INPUT / layout.BASE.name)
+        must(["git", "archive", "--output", INPUT / layout.EARLIER_CHART.name, RELEASES["0.4.0"], "deploy"], "git archive")
 
 
 @contextlib.contextmanager

@@ -70,9 +70,19 @@ def issuer(release: Release) -> None:
 
 
 def insecure(release: Release) -> None:
-    """Without TLS and encryption, five stores are founded at once."""
+    """Without TLS and encryption, five stores are founded at once. They have the options for pods, and Services of their own."""
     release.start_over()
-    page.shell("helm install db deploy/helm/orrery --values site.yaml --set tls.insecure=true,encryption.secret=,stores=5 --wait")
+    cluster.apply({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "orrery"}},
+                  {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": "high"}, "value": 9})
+    page.shell("helm install db deploy/helm/orrery --values site.yaml --set tls.insecure=true,encryption.secret=,stores=5 --wait "
+               "--set runAsUser=2000,runAsGroup=2001,serviceAccountName=orrery,priorityClassName=high,podAnnotations.a=b "
+               "--set external.domain=default.svc.cluster.local,external.type=ClusterIP")
     release.expect_stores(5)
+    pod = cluster.pods()["db-4"]
+    expect((pod["metadata"]["annotations"]["a"], pod["spec"]["serviceAccountName"], pod["spec"]["priority"],
+            kubectl("exec", "db-4", "--", "id", "-u").strip()) == ("b", "orrery", 9, "2000"), "a pod lacks its options")
+    with Redis(6379, wait=True, host="db-4.default.svc.cluster.local") as redis:
+        announced = str(redis("CLUSTER", "SLOTS"))
+        expect(re.search(r"db-\d\.default\.svc", announced) and "db-stores" not in announced, f"clients are told {announced}")
     with Redis(6379, wait=True, host=SERVICE) as redis:
         expect([redis("SET", "hello", "world"), redis("GET", "hello")] == ["OK", "world"], "Redis does not answer in plain text")

@@ -6,7 +6,7 @@ import subprocess
 
 from common import ROOT, Failure, capture, say
 from kubernetes import layout
-from kubernetes.cluster import PATIENCE_SECONDS
+from kubernetes.cluster import PATIENCE_SECONDS, expect, kubectl
 from manual import pages
 
 PATH = ROOT / "docs" / "operate" / "kubernetes.md"
@@ -33,13 +33,22 @@ def shell(code: str) -> str:
     return str(done.output)
 
 
+def expect_refusal(command: str, job: str, words: str) -> None:
+    """The command must fail, and the job's log must have these words."""
+    shell(f"if {command}; then echo 'the command has succeeded' >&2; exit 1; fi")
+    log = kubectl("logs", f"job/{job}")
+    expect(words in log, f"the log of {job} does not name {words}: {log}")
+
+
 class Page:
     def __init__(self) -> None:
         self.blocks = shell_blocks(PATH.read_text())
         self.not_run = set(self.blocks)
 
-    def run(self, heading: str, number: int = 0) -> str:
-        if (heading, number) not in self.blocks:
-            raise Failure(f"{PATH.name} has no block {number + 1} under the heading {heading}")
-        self.not_run.discard((heading, number))
-        return shell(self.blocks[heading, number])
+    def run(self, heading: str, number: int = 0, count: int = 1) -> str:
+        """Runs `count` blocks in one shell."""
+        places = [(heading, number + offset) for offset in range(count)]
+        if places[-1] not in self.blocks:
+            raise Failure(f"{PATH.name} has no block {number + count} under the heading {heading}")
+        self.not_run -= set(places)
+        return shell("\n".join(self.blocks[place] for place in places))

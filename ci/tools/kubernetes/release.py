@@ -69,6 +69,9 @@ class Release:
         self.start_over()
         self.page.run("Install", 0)
         self.page.run("Install", 1)
+        self.take_into_use()
+
+    def take_into_use(self) -> None:
         shutil.copy(page.FOLDER / "certs" / "ca.pem", page.FOLDER / "db-certs")  # For the bank workload.
         self.add_user()
         for _ in range(BALLAST_VALUES):

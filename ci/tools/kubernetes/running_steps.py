@@ -9,7 +9,7 @@ import ssl
 import time
 from collections.abc import Iterator
 
-from common import capture
+from common import capture, must
 from kubernetes import cluster, layout, page
 from kubernetes.cluster import eventually, expect, kubectl
 from kubernetes.load import tls_connection
@@ -31,17 +31,15 @@ def update(release: Release) -> None:
 
 
 def mistake(release: Release) -> None:
-    """A setting that the stores refuse stops one pod only, and the next upgrade repairs it."""
+    """A wrong setting is refused, and one of the cluster is applied. Neither restarts a store."""
     release.need()
     before = cluster.processes()
     with release.loaded():
-        page.shell("helm upgrade db deploy/helm/orrery --reuse-values --set settings.raft.tick_ms=0")
-        eventually("a log that names the setting",
-                   lambda: "tick_ms" in capture(["kubectl", "logs", "db-2", "--tail=1"], 60).output)
-        now = cluster.processes()
-        expect(all(now[pod] == before[pod] for pod in ("db-0", "db-1")), "the update has gone on")
-        page.shell("helm upgrade db deploy/helm/orrery --reuse-values --set settings.raft.tick_ms=100 --wait")
+        page.expect_refusal("helm upgrade db deploy/helm/orrery --reuse-values --set settings.raft.tick_ms=0", "db-drain", "tick_ms")
+        page.shell("helm upgrade db deploy/helm/orrery --reuse-values --set settings.placement.versions_kept_ms=20m --wait")
+        expect(ctl("config", "show")["versions_kept_ms"] == "1200000", "the cluster has not got the new setting")
         release.expect_stores(3)
+    expect(cluster.processes() == before, "a store has restarted")
 
 
 def process_of(pod: str) -> int:
@@ -50,8 +48,7 @@ def process_of(pod: str) -> int:
 
 
 @contextlib.contextmanager
-def frozen(pod: str) -> Iterator[None]:
-    process = process_of(pod)
+def frozen(process: int) -> Iterator[None]:
     os.kill(process, signal.SIGSTOP)
     try:
         yield
@@ -66,7 +63,7 @@ def disruption(release: Release) -> None:
     eviction.write_text(json.dumps({"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "db-2"}}))
     before = cluster.processes()["db-2"]
     with release.loaded():
-        with frozen("db-0"):
+        with frozen(process_of("db-0")):
             eventually("a used-up budget", lambda: cluster.objects("pdb")[0]["status"]["disruptionsAllowed"] == 0)
             refusal = capture(["kubectl", "create", "--raw", "/api/v1/namespaces/default/pods/db-2/eviction", "-f", eviction], 60)
             expect("disruption budget" in refusal.errors, f"the eviction was not refused: {refusal.output}{refusal.errors}")
@@ -78,6 +75,21 @@ def disruption(release: Release) -> None:
             expect(pathlib.Path(f"/proc/{process}").exists(), "the store has stopped, although the cluster needed it")
         eventually("a new pod", lambda: cluster.processes().get("db-2", before) != before)
         release.expect_stores(3)
+
+
+def dns(release: Release) -> None:
+    """While DNS is silent, a store that the cluster needs keeps running, and stops once it is not needed."""
+    release.need()
+    name_server = int(must(["pidof", "coredns"], "pidof"))
+    process = pathlib.Path(f"/proc/{process_of('db-2')}")
+    with frozen(name_server):
+        with frozen(process_of("db-0")):
+            kubectl("delete", "pod", "db-2", "--wait=false")
+            time.sleep(3 * HELD_SECONDS)  # A lookup fails within that time.
+            expect(process.exists(), "the store has stopped, although the cluster needed it")
+        eventually("the stop without DNS", lambda: not process.exists())
+    release.expect_stores(3)
+    release.redis.check_acknowledged()
 
 
 def scale(release: Release) -> None:

@@ -8,14 +8,15 @@ import time
 from common import Failure, choose, must, run_main, say, section, stage, table
 from kubernetes import cluster, image, layout
 from kubernetes.campaign_step import campaign
-from kubernetes.data_steps import empty, install, reinstall, restore
+from kubernetes.data_steps import earlier, empty, install, recovery, reinstall, restore, typo
 from kubernetes.load import Tally
 from kubernetes.option_steps import insecure, issuer
 from kubernetes.release import Release
-from kubernetes.running_steps import certificates, disruption, mistake, scale, update, volume
+from kubernetes.running_steps import certificates, disruption, dns, mistake, scale, update, volume
 from score import Score
 
-STEPS = (install, update, mistake, disruption, scale, volume, certificates, reinstall, restore, empty, issuer, insecure, campaign)
+STEPS = (install, update, mistake, disruption, dns, scale, volume, certificates, reinstall, restore, recovery, empty, typo, earlier,
+         issuer, insecure, campaign)
 COLUMNS = ("step", "result", "time", "Redis writes", "retried", "failed", "longest pause", "bank transactions")
 
 

@@ -27,10 +27,13 @@ encryption:
   # A Secret whose entry master.key encrypts the volumes and the backups.
   secret: ""
 
-# Whether the installation founds the cluster. Turn it off if a tool applies the output of `helm template` again and again.
+# Whether the installation founds the cluster. Under Argo CD every sync is an installation, so turn it off after the first.
 init: true
 
-# Keys of the cluster file by section, such as `storage: {compress: true}`.
+# Pods that start while this is set wait instead of running their stores, so that offline commands can open the data.
+repair: false
+
+# Keys of the cluster file by section, such as `storage: {compress: true}`. Those of `placement` and `redis` change online.
 settings: {}
 
 # Neither can be changed after the installation.
@@ -53,6 +56,23 @@ shareNodes: false
 nodeSelector: {}
 tolerations: []
 
+# These apply to all pods of the release.
+podAnnotations: {}
+# A ServiceAccount that exists, such as one with a web identity for S3. The pods need no rights in Kubernetes.
+serviceAccountName: ""
+priorityClassName: ""
+# The ids of the user and of the group that owns the volumes. Choose them before the installation.
+runAsUser: 100
+runAsGroup: 101
+
+# For Redis and TiKV clients outside Kubernetes.
+external:
+  # Not empty: each store gets a Service of its own, and tells all clients the name POD.DOMAIN, which you point to that Service.
+  domain: ""
+  type: LoadBalancer
+  # Added to those Services. In the values, $(HOST) stands for the store's name.
+  annotations: {}
+
 # How long a store that was told to stop waits until the others can do without it.
 stopWaitSeconds: 600
 
@@ -61,6 +81,10 @@ clusterDomain: cluster.local
 backup:
   # Runs `orrery backup follow`.
   follow: false
+  # Seconds between its full backups. 0: only the first one.
+  fullEverySeconds: 0
+  # It removes what is not needed to restore the last so many days. 0: it removes nothing.
+  keepDays: 0
   # The location is either a PersistentVolumeClaim that exists, or s3://BUCKET/PREFIX.
   claim: ""
   url: ""

@@ -1,3 +1,17 @@
+{{/*
+With --reuse-values, Helm leaves out the defaults of values that the earlier chart lacked. So the templates give each value that
+is newer than chart 0.4.0 its default again.
+*/}}
+
+{{/* The metadata of a pod. Takes (list $ COMPONENT). */}}
+{{- define "orrery.podMetadata" -}}
+labels:
+  {{- include "orrery.selector" . | nindent 2 }}
+{{- with (first .).Values.podAnnotations }}
+annotations: {{ toJson . }}
+{{- end }}
+{{- end }}
+
 {{/* What the specs of all pods share. It ends with the list of volumes, so that a caller can add more. */}}
 {{- define "orrery.pod" -}}
 automountServiceAccountToken: false
@@ -5,11 +19,17 @@ automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext:
   runAsNonRoot: true
-  runAsUser: 100
-  runAsGroup: 101
-  fsGroup: 101
+  runAsUser: {{ .Values.runAsUser | default 100 | int }}
+  runAsGroup: {{ .Values.runAsGroup | default 101 | int }}
+  fsGroup: {{ .Values.runAsGroup | default 101 | int }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
+{{- with .Values.serviceAccountName }}
+serviceAccountName: {{ quote . }}
+{{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
 {{- with .Values.image.pullSecrets }}
 imagePullSecrets:
   {{- range . }}
@@ -34,18 +54,22 @@ volumes:
   {{- end }}
 {{- end }}
 
-{{/* The volume of the certificates. Takes (list $ HOLDER...), so that only stores get the stores' key. */}}
+{{/* The volume of the certificates. Takes (list $ IS_OPTIONAL HOLDER...), so that only stores get the stores' key. */}}
 {{- define "orrery.certificates" -}}
 {{- $root := first . }}
+{{- $isOptional := index . 1 }}
 {{- if not $root.Values.tls.insecure -}}
 - name: certificates
   projected:
     defaultMode: 0440
     sources:
-      {{- range $index, $holder := rest . }}
+      {{- range $index, $holder := slice . 2 }}
       {{- $issued := $root.Values.tls.issuer }}
       - secret:
           name: {{ $root.Values.tls.secret | default (print $root.Release.Name "-" $holder) | quote }}
+          {{- if $isOptional }}
+          optional: true
+          {{- end }}
           items:
             - {key: {{ if $issued }}tls.crt{{ else }}{{ $holder }}.pem{{ end }}, path: {{ $holder }}.pem}
             - {key: {{ if $issued }}tls.key{{ else }}{{ $holder }}.key{{ end }}, path: {{ $holder }}.key}
@@ -69,7 +93,6 @@ securityContext:
 
 {{/* With these variables, every command finds the cluster and acts as root. Scaling changes none of them. */}}
 {{- define "orrery.environment" -}}
-- {name: ORRERY_CONFIG, value: ""}
 - {name: ORRERY_JOIN, value: {{ include "orrery.pods" (list . 3) | quote }}}
 {{- if not .Values.tls.insecure }}
 - {name: ORRERY_CERTIFICATES, value: /certificates}
@@ -93,7 +116,7 @@ securityContext:
 {{/* The spec of a pod that runs commands against the cluster, without its containers. It ends with the list of volumes. */}}
 {{- define "orrery.toolPod" -}}
 {{ include "orrery.pod" . }}
-{{- include "orrery.certificates" (list . "user-root") | nindent 2 }}
+{{- include "orrery.certificates" (list . false "user-root") | nindent 2 }}
 {{- end }}
 
 {{/* A container of such a pod. It ends with the list of variables. */}}
@@ -104,6 +127,40 @@ volumeMounts:
   {{- include "orrery.mounts" . | nindent 2 }}
 env:
   {{- include "orrery.environment" . | nindent 2 }}
+{{- end }}
+
+{{/* The settings of one scope as KEY=VALUE, one on each line. Takes (list $ SCOPE), which is cluster, store or all. */}}
+{{- define "orrery.settings" -}}
+{{- $scope := last . }}
+{{- range $section, $keys := (first .).Values.settings }}
+{{- range $key, $value := $keys }}
+{{- $isShared := and (has $section (list "placement" "redis")) (ne $key "password_file") }}
+{{- if and (not (kindIs "invalid" $value)) (has $scope (list "all" (ternary "cluster" "store" $isShared))) }}
+{{ printf "%s.%s=%s" $section $key (toJson $value) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The same as arguments. */}}
+{{- define "orrery.settingFlags" -}}
+{{- range include "orrery.settings" . | splitList "\n" | compact }}
+- {{ print "--set=" . | quote }}
+{{- end }}
+{{- end }}
+
+{{/* A container that runs one step of `ctl reconcile`. Takes (list $ STEP SECONDS_WITHOUT_PROGRESS). */}}
+{{- define "orrery.reconcile" -}}
+{{- $root := first . -}}
+args:
+  - ctl
+  - reconcile
+  - {{ index . 1 }}
+  - --names={{ $root.Release.Name }}-{}.{{ include "orrery.domain" $root }}
+  - --stores={{ int $root.Values.stores }}
+  - --timeout={{ last . }}
+  {{- include "orrery.settingFlags" (list $root "all") | indent 2 }}
+{{ include "orrery.tool" $root }}
 {{- end }}
 
 {{- define "orrery.backupVolume" -}}

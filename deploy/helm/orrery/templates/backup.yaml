@@ -12,12 +12,14 @@ spec:
       {{- include "orrery.selector" (list . "backup") | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- include "orrery.selector" (list . "backup") | nindent 8 }}
+      {{- include "orrery.podMetadata" (list . "backup") | nindent 6 }}
     spec:
       {{- include "orrery.toolPod" . | nindent 6 }}
         {{- include "orrery.backupVolume" . | nindent 8 }}
       containers:
         - name: follow
-          {{- include "orrery.backupTool" (list . (list "backup" "follow") .Values.backup.flags) | nindent 10 }}
+          {{- $flags := .Values.backup.flags | default list }}
+          {{- with .Values.backup.fullEverySeconds }}{{ $flags = append $flags (printf "--full-every=%d" (int .)) }}{{ end }}
+          {{- with .Values.backup.keepDays }}{{ $flags = append $flags (printf "--keep-days=%d" (int .)) }}{{ end }}
+          {{- include "orrery.backupTool" (list . (list "backup" "follow") $flags) | nindent 10 }}
 {{- end }}

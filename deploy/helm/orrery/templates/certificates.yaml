@@ -22,6 +22,9 @@ spec:
     - {{ .Release.Name }}.{{ .Release.Namespace }}
     - {{ .Release.Name }}.{{ .Release.Namespace }}.svc
     - {{ .Release.Name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+    {{- with (.Values.external | default dict).domain }}
+    - "*.{{ . }}"
+    {{- end }}
     {{- range .Values.tls.hosts }}
     - {{ quote . }}
     {{- end }}

@@ -6,6 +6,12 @@
 {{- if not .image.repository }}
 {{- fail "image.repository is not set: build deploy/container/Containerfile, push the image, and name its repository." }}
 {{- end }}
+{{- if regexMatch "^v?0\\.[0-4]\\.[0-9]" (.image.tag | default "") }}
+{{- fail "image.tag names a release before 0.5.0, which lacks commands that this chart runs: clear it, or use that release's chart." }}
+{{- end }}
+{{- if and (.external | default dict).domain .tls.insecure (ne ((.external | default dict).type | default "") "ClusterIP") }}
+{{- fail "external.domain with tls.insecure would open all data to the outside: use TLS, or set external.type=ClusterIP." }}
+{{- end }}
 {{- if ne 1 (len (compact (list .tls.secret .tls.issuer .tls.insecure))) }}
 {{- fail "Set exactly one of tls.secret (files of `orrery cert`), tls.issuer (cert-manager) and tls.insecure=true (no protection)." }}
 {{- end }}

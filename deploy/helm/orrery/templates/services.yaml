@@ -23,3 +23,24 @@ spec:
     {{- range $name, $port := omit (include "orrery.ports" . | fromYaml) "native" "tikv" }}
     - {name: {{ $name }}, port: {{ $port }}}
     {{- end }}
+{{- $external := .Values.external | default dict }}
+{{- range $number := until (ternary (int .Values.stores) 0 (not (empty $external.domain))) }}
+{{- $pod := printf "%s-%d" $.Release.Name $number }}
+---
+# Leads clients outside Kubernetes to one store. A store that is not ready may still lead regions.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "orrery.metadata" (list $ (printf "-%d" $number) "store") | nindent 2 }}
+  annotations: {{ $external.annotations | default dict | toJson | replace "$(HOST)" (print $pod "." $external.domain) }}
+spec:
+  type: {{ $external.type | default "LoadBalancer" }}
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "orrery.selector" (list $ "store") | nindent 4 }}
+    statefulset.kubernetes.io/pod-name: {{ $pod }}
+  ports:
+    {{- range $name, $port := omit (include "orrery.ports" $ | fromYaml) "native" "status" }}
+    - {name: {{ $name }}, port: {{ $port }}}
+    {{- end }}
+{{- end }}

@@ -1,4 +1,15 @@
 {{- $selector := include "orrery.selector" (list . "store") }}
+# What a store reads when it starts. A change here restarts no pod.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "orrery.metadata" (list . "-settings" "store") | nindent 2 }}
+data:
+  shared: {{ include "orrery.settings" (list . "cluster") | trim | quote }}
+  {{- if .Values.repair }}
+  repair: ""
+  {{- end }}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -14,11 +25,12 @@ spec:
       {{- $selector | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- $selector | nindent 8 }}
+      {{- include "orrery.podMetadata" (list . "store") | nindent 6 }}
     spec:
       {{- include "orrery.pod" . | nindent 6 }}
-        {{- include "orrery.certificates" (list . "store-any" "user-root") | nindent 8 }}
+        {{- include "orrery.certificates" (list . false "store-any" "user-root") | nindent 8 }}
+        - name: settings
+          configMap: {name: {{ .Release.Name }}-settings}
       # After the wait, the store needs some seconds to hand over its leaderships.
       terminationGracePeriodSeconds: {{ add .Values.stopWaitSeconds 30 }}
       {{- if not .Values.shareNodes }}
@@ -40,8 +52,22 @@ spec:
       containers:
         - name: store
           {{- include "orrery.container" . | nindent 10 }}
-          # The volume's top folder belongs to root, and offline commands need a directory of the store's own user.
-          command: [sh, -c, 'mkdir -p -m 700 "$ORRERY_DATA_DIR" && exec orrery store "$@"', store]
+          command:
+            - sh
+            - -ec
+            - |
+              # The volume's top folder belongs to root, and offline commands need a directory of the store's own user.
+              mkdir -p -m 700 "$ORRERY_DATA_DIR"
+              {{- if not .Values.shareNodes }}
+              # A label has at most 64 characters.
+              [ ${#NODE} -le 64 ] || export ORRERY_LABELS="host=$(echo "$NODE" | sha256sum | cut -c -32),zone=$ZONE"
+              {{- end }}
+              trap exit TERM
+              [ ! -e /settings/repair ] || echo "The store does not start until the value repair is turned off."
+              while [ -e /settings/repair ]; do sleep 1; done
+              export ORRERY_SET="$(cat /settings/shared)"
+              exec orrery store "$@"
+            - store
           args:
             - --rejoin
             {{- if not .Values.tls.insecure }}
@@ -50,13 +76,7 @@ spec:
             - --set=auth.public_metrics=true
             {{- end }}
             {{- end }}
-            {{- range $section, $keys := .Values.settings }}
-            {{- range $key, $value := $keys }}
-            {{- if not (kindIs "invalid" $value) }}
-            - {{ printf "--set=%s.%s=%s" $section $key (toJson $value) | quote }}
-            {{- end }}
-            {{- end }}
-            {{- end }}
+            {{- include "orrery.settingFlags" (list . "store") | indent 12 }}
             {{- include "orrery.keyFlag" . | nindent 12 }}
           env:
             {{- include "orrery.environment" . | nindent 12 }}
@@ -64,6 +84,9 @@ spec:
             - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - {name: ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
             - {name: ORRERY_ADVERTISE, value: "$(POD).{{ include "orrery.domain" . }}"}
+            {{- with (.Values.external | default dict).domain }}
+            - {name: ORRERY_ADVERTISE_CLIENTS, value: "$(POD).{{ . }}"}
+            {{- end }}
             - {name: ORRERY_DATA_DIR, value: /var/lib/orrery/store}
             # Stores with the same host never get two replicas of one region.
             - {name: ORRERY_LABELS, value: "host={{ if .Values.shareNodes }}$(POD){{ else }}$(NODE){{ end }},zone=$(ZONE)"}
@@ -79,16 +102,18 @@ spec:
           lifecycle:
             preStop:
               exec:
+                # Readiness is not enough: a rolling update deletes the next pod even if another one has just failed.
+                # During the pause, the Service stops sending clients here.
                 command:
                   - sh
                   - -c
-                  - |
-                    {{- .Files.Get "scripts/pre-stop.sh" | nindent 20 }}
-                  - pre-stop
-                  - "{{ int .Values.stopWaitSeconds }}"
+                  - >-
+                    sleep 3; [ -e /settings/repair ] ||
+                    exec orrery ctl store can-stop --local --store "$ORRERY_ADVERTISE:7700" --wait --timeout {{ int .Values.stopWaitSeconds }}
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             {{- include "orrery.mounts" . | nindent 12 }}
+            - {name: settings, mountPath: /settings, readOnly: true}
             - {name: data, mountPath: /var/lib/orrery}
   volumeClaimTemplates:
     - metadata: {name: data}
