@@ -7,11 +7,11 @@
 #include "cli/common/exit_code.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
+#include "client/caller.h"
 #include "runtime/address_book.h"
 #include "runtime/base/escape.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/retry.h"
-#include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/store/addresses/dialer.h"
 
@@ -37,8 +37,9 @@ Result<LocalVerdict> AskLocalStore(Runtime& runtime, joining::Dialer& dialer, co
   if (greeting.is_blank()) return LocalVerdict();
   ORRERY_ASSIGN_OR_RETURN(const joining::ClusterLine line, dialer.LineTo(greeting.cluster));
   line.runtime.addresses.AddFallback(greeting.node, local);
+  Caller caller(line.runtime, line.rpc);
   ORRERY_ASSIGN_OR_RETURN(const Bytes answer,
-                          line.rpc.Call(Endpoint{greeting.node}, ClusterMethod::kAnnounceStop, Bytes(), deadline));
+                          caller.CallOnce(greeting.store(), {ClusterMethod::kAnnounceStop}, deadline).ToResult());
   ORRERY_ASSIGN_OR_RETURN(const auto verdict, ParseClusterMessage<clusterpb::StopVerdict>(answer));
   LocalVerdict found{.store = greeting.store(), .obstacles = {verdict.obstacles().begin(), verdict.obstacles().end()}};
   if (found.obstacles.empty() || !verdict.all_stop()) return found;

@@ -14,7 +14,7 @@
 #include "runtime/address_book.h"
 #include "runtime/base/escape.h"
 #include "runtime/clock.h"
-#include "runtime/fiber/scheduler.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/runtime.h"
 #include "server/join/founding.h"
@@ -85,7 +85,9 @@ Status Reconciler::Run() {
   Deadline until = Deadline::After(runtime_.clock.Now(), goal_.patience);
   Instant not_down_at = runtime_.clock.Now();
   uint64_t fewest_replicas = UINT64_MAX;
-  for (std::string said;; runtime_.scheduler.SleepFor(kLookAgainAfter)) {
+  std::string said;
+  // Progress extends the time, so the attempt keeps the deadline itself.
+  return Retry(runtime_, Backoff::Every(kLookAgainAfter), Deadline::Never(), [&]() -> NextTry {
     ORRERY_ASSIGN_OR_RETURN(const Observation seen, Observe());
     const Instant now = runtime_.clock.Now();
     if (seen.state != ClusterState::kDown) not_down_at = now;
@@ -101,8 +103,9 @@ Status Reconciler::Run() {
       fewest_replicas = replicas;
       until = Deadline::After(now, goal_.patience);
     }
-    if (until.PassedAt(runtime_.clock.Now())) return {StatusCode::kTimeout, note};
-  }
+    const Status late(StatusCode::kTimeout, note);
+    return until.PassedAt(runtime_.clock.Now()) ? late : NextTry::Later(late);
+  });
 }
 
 Result<Observation> Reconciler::Observe() {

@@ -11,6 +11,14 @@ namespace orrery::cli {
 /// The value that is given instead of an address to keep a port closed.
 inline constexpr char kNoAddress[] = "none";
 
+/// The flags that say where and how a store logs.
+struct LogArguments {
+  std::string path;
+  std::string slow_path;
+  std::string level = "info";
+  std::string format = "text";
+};
+
 /// The command line of `orrery store` and `orrery pd`. An empty string means that the flag was not given.
 struct StoreArguments {
   std::string config_path;
@@ -33,11 +41,8 @@ struct StoreArguments {
   Doors client_addresses;
   std::string data_directory;
   encryption::KeySource keys;  ///< Empty: those of the cluster's file.
-  std::string log_path;
-  std::string slow_log_path;
+  LogArguments log;
   bool heap_profile = false;
-  std::string log_level = "info";
-  std::string log_format = "text";
   uint32_t share = 0;  ///< 0: not given.
 };
 

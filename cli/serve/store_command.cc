@@ -124,14 +124,14 @@ Status CheckRoles(const StoreConfig& config, const StoreArguments& arguments) {
 /// What the process that looks for the cluster has in common with the store's.
 Status AddLocalOptions(const ClusterConfig& cluster, const StoreArguments& arguments, const std::string& name,
                        RealOptions& options) {
-  if (!arguments.log_path.empty() && arguments.log_path == arguments.slow_log_path) {
+  if (!arguments.log.path.empty() && arguments.log.path == arguments.log.slow_path) {
     return Status(StatusCode::kInvalidArgument, "--slow-log-file and --log-file must be different files");
   }
-  options.log = LogOptions{.level = LevelOf(arguments.log_level),
-                           .path = arguments.log_path,
+  options.log = LogOptions{.level = LevelOf(arguments.log.level),
+                           .path = arguments.log.path,
                            .name = name,
-                           .json = arguments.log_format == "json",
-                           .slow_path = arguments.slow_log_path};
+                           .json = arguments.log.format == "json",
+                           .slow_path = arguments.log.slow_path};
   options.handle_signals = true;
   options.build = {.version = kVersion, .commit = ShortCommit()};
   ORRERY_ASSIGN_OR_RETURN(options.encryption,
@@ -513,11 +513,11 @@ void AddProcessCommand(CLI::App& app, Action& action, const char* name, const ch
   store->add_option("--data-dir", arguments->data_directory, "Overrides data_dir in the configuration");
   if (!only_pd) AddJoinOptions(*store, *arguments);
   AddKeyFlags(*store, arguments->keys);
-  store->add_option("--log-file", arguments->log_path, "Log to this file instead of standard error; SIGHUP reopens it");
-  store->add_option("--slow-log-file", arguments->slow_log_path,
+  store->add_option("--log-file", arguments->log.path, "Log to this file instead of standard error; SIGHUP reopens it");
+  store->add_option("--slow-log-file", arguments->log.slow_path,
                     "Log slow requests to this file instead; SIGHUP reopens it");
   store->add_flag("--heap-profile", arguments->heap_profile, "Sample allocations for /debug/pprof/heap");
-  AddLogOptions(*store, arguments->log_level, arguments->log_format);
+  AddLogOptions(*store, arguments->log.level, arguments->log.format);
   store
       ->add_option(
           "--share", arguments->share,

@@ -128,8 +128,9 @@ class WebIdentity(MockCase):
         return dict(urllib.parse.parse_qsl(self.service.requests[number].body.decode()))
 
     def test_one_exchange_serves_all_requests(self):
-        self.assertEqual(self.assume([answer(503), credentials("a")], [OPENED, answer(200, b"content")]), ("content", ["a", "a"]))
-        self.assertEqual(self.form(1), {"Action": "AssumeRoleWithWebIdentity", "Version": "2011-06-15", "RoleSessionName": "orrery",
+        self.assertEqual(self.assume([answer(503), credentials("a")], [OPENED, answer(200, b"c")]), ("c", ["a", "a"]))
+        self.assertEqual(self.form(1), {"Action": "AssumeRoleWithWebIdentity", "Version": "2011-06-15",
+                                        "RoleSessionName": "orrery",
                                         "RoleArn": "arn:aws:iam::1:role/backup", "WebIdentityToken": "first.token+"})
 
     def test_credentials_are_renewed_with_the_new_token_before_they_expire(self):
@@ -142,11 +143,12 @@ class WebIdentity(MockCase):
         self.assertEqual(self.form(1)["WebIdentityToken"], "second")
 
     def test_credentials_that_the_server_calls_expired_are_replaced(self):
-        self.assertEqual(self.assume([credentials("a"), credentials("b")], [OPENED, error(400, "ExpiredToken"), answer(200, b"c")]),
-                         ("c", ["a", "a", "b"]))
+        script = [OPENED, error(400, "ExpiredToken"), answer(200, b"c")]
+        self.assertEqual(self.assume([credentials("a"), credentials("b")], script), ("c", ["a", "a", "b"]))
 
     def test_a_key_comes_first(self):
-        self.assertEqual(self.assume([], [OPENED, answer(200)], AWS_ACCESS_KEY_ID=KEY_ID, AWS_SECRET_ACCESS_KEY=SECRET)[1], [None] * 2)
+        _, tokens = self.assume([], [OPENED, answer(200)], AWS_ACCESS_KEY_ID=KEY_ID, AWS_SECRET_ACCESS_KEY=SECRET)
+        self.assertEqual(tokens, [None, None])
 
     def test_mistakes_are_named_without_the_token(self):
         refusal = b"<ErrorResponse><Error><Code>AccessDenied</Code><Message>first.token+</Message></Error></ErrorResponse>"

@@ -35,7 +35,8 @@ def mistake(release: Release) -> None:
     release.need()
     before = cluster.processes()
     with release.loaded():
-        page.expect_refusal("helm upgrade db deploy/helm/orrery --reuse-values --set settings.raft.tick_ms=0", "db-drain", "tick_ms")
+        page.expect_refusal("helm upgrade db deploy/helm/orrery --reuse-values --set settings.raft.tick_ms=0",
+                            "db-drain", "tick_ms")
         page.shell("helm upgrade db deploy/helm/orrery --reuse-values --set settings.placement.versions_kept_ms=20m --wait")
         expect(ctl("config", "show")["versions_kept_ms"] == "1200000", "the cluster has not got the new setting")
         release.expect_stores(3)

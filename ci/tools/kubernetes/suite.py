@@ -15,8 +15,8 @@ from kubernetes.release import Release
 from kubernetes.running_steps import certificates, disruption, dns, mistake, scale, update, volume
 from score import Score
 
-STEPS = (install, update, mistake, disruption, dns, scale, volume, certificates, reinstall, restore, recovery, empty, typo, earlier,
-         issuer, insecure, campaign)
+STEPS = (install, update, mistake, disruption, dns, scale, volume, certificates, reinstall, restore, recovery, empty, typo,
+         earlier, issuer, insecure, campaign)
 COLUMNS = ("step", "result", "time", "Redis writes", "retried", "failed", "longest pause", "bank transactions")
 
 

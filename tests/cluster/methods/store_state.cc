@@ -79,6 +79,7 @@ void ObserveDriverMemory(const Coordinator& coordinator, const TxnDriver& driver
 
 void ObserveServiceMemory(StoreServices& services, StoreProtocols& protocols, ObservedState& state) {
   state["space of others"] = std::to_string(services.space_.others_.size());
+  state["announced stop"] = services.fitness_.stop_announced_until_ == Instant::Min() ? "never" : "once";
   state["compaction"] = fmt::format("{} {}", services.maintenance_.compaction_.running(), services.maintenance_.steps_);
   for (const auto& [id, pin] : services.backups_.pins_.held_) {
     state["pin " + std::to_string(id)] = pin.confirmed ? "confirmed" : "open";
