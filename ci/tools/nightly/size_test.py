@@ -21,7 +21,8 @@ class Verdict(unittest.TestCase):
                          ["feed: rows read more than doubles, from 50,000 to 100,001"])
 
     def test_every_small_step_is_compared(self) -> None:
-        for step in ("peak memory", "start-up", "restart", "outage", "feed", "split", "INFO", "incremental backup", "deletion"):
+        for step in ("peak memory", "start-up", "restart", "outage", "feed", "split", "INFO", "incremental backup, Redis",
+                     "deletion"):
             costs = [figure for figure in ONES if figure.startswith(step) and "seconds" not in figure]
             self.assertTrue(costs, step)
             for figure in costs:

@@ -37,7 +37,9 @@ RULES = [
         Rule(f"{step}: memory in MiB", floor=0), Rule(f"{step}: MB read", START_MB_FLOOR), *row_rules(step))),
     Rule("outage: snapshots", SNAPSHOTS_FLOOR), *row_rules("outage"),
     *row_rules("feed"), *row_rules("split"), *row_rules("INFO"),
-    *row_rules("incremental backup, Redis"), *row_rules("incremental backup, raw"),
+    *row_rules("incremental backup, Redis"),
+    # Raw rows have no timestamps, so only reading them all shows which have changed.
+    Rule("incremental backup, raw: rows read"), Rule("incremental backup, raw: rows written"),
     *row_rules("deletion, raw"), *row_rules("deletion, Redis"),
     Rule("moved: MB"),
     *(Rule(f"{step}: seconds until the space is free", limit=RECLAIM_SECONDS_MAX)
