@@ -170,6 +170,12 @@ struct EngineFigure {
   uint64_t value = 0;
 };
 
+/// The reads that have left the event loop to wait for the disk since the engine was opened.
+struct DiskReadCounts {
+  uint64_t begun = 0;
+  uint64_t ended = 0;
+};
+
 /// What the engine's background jobs have not caught up with, in the family that is furthest behind.
 struct EngineBacklog {
   uint64_t level0_files = 0;
@@ -231,6 +237,8 @@ class Engine : public EngineReader {
   virtual std::optional<Bytes> Observe(RowObserver* /*observer*/) { return std::nullopt; }
   /// Grows when the deletions that an engine has been given were written out or compacted. Never suspends.
   virtual uint64_t Reclaims() { return 0; }
+  /// How many reads have had to wait for the disk. Never suspends.
+  virtual DiskReadCounts DiskReads() const { return {}; }
   /// Rewrites all files without what was deleted or overwritten, a few files at a time. Before each step it asks
   /// `has_room` for the bytes that it may write, and ends with kCancelled if not. One call at a time. Suspends.
   virtual Status Compact(FunctionRef<bool(uint64_t)> /*has_room*/) { return Status::Ok(); }

@@ -145,6 +145,7 @@ class CheckedEngine final : public Engine {
   EngineBacklog Backlog() override { return engine_->Backlog(); }
   std::optional<Bytes> Observe(RowObserver* observer) override { return engine_->Observe(observer); }
   uint64_t Reclaims() override { return engine_->Reclaims(); }
+  DiskReadCounts DiskReads() const override { return engine_->DiskReads(); }
   Status Scrub(uint64_t below, FunctionRef<void(uint64_t, uint64_t)> after_file) override {
     return engine_->Scrub(below, after_file);
   }

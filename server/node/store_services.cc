@@ -42,7 +42,7 @@ StoreServices::StoreServices(StoreData& data, RpcTransport& transport, StallWatc
       client_(transport),
       clocks_(runtime_, client_, config_.store),
       gate_(runtime_, data.directory(), data.store(), client_),
-      disk_(runtime_, data.directory().committer(), config_.options.sync_timeout),
+      disk_(runtime_, data.directory().committer(), data.directory().engine(), config_.options.sync_timeout),
       space_(runtime_, data.store(), client_, config_.options.reserve_bytes),
       fitness_({.runtime = runtime_,
                 .config = config_,

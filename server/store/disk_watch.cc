@@ -18,8 +18,8 @@ constexpr Duration kSyncsValidFor = seconds(30);
 
 }  // namespace
 
-DiskWatch::DiskWatch(Runtime& runtime, const Committer& committer, Duration timeout)
-    : runtime_(runtime), committer_(committer), timeout_(timeout) {
+DiskWatch::DiskWatch(Runtime& runtime, Committer& committer, const Engine& engine, Duration timeout)
+    : runtime_(runtime), committer_(committer), engine_(engine), timeout_(timeout) {
   loop_ = runtime_.domain.Spawn("disk watch", [this] { Run(); });
 }
 
@@ -28,6 +28,7 @@ void DiskWatch::Run() {
   while (true) {
     runtime_.scheduler.SleepFor(interval);
     Poll(interval);
+    ProbeIfReadsWait();
   }
 }
 
@@ -47,6 +48,21 @@ void DiskWatch::Poll(Duration passed) {
   ORRERY_LOG(runtime_.log, LogLevel::kWarn, "disk",
              "the disk is slow: writes have waited {} ms for an fsync; handing over leaderships",
              waiting_ / milliseconds(1));
+}
+
+/// If every request waits for a read, nothing is written, and no fsync would show that the disk hangs.
+void DiskWatch::ProbeIfReadsWait() {
+  const DiskReadCounts reads = engine_.DiskReads();
+  const bool stand_still = were_reads_waiting_ && reads.ended == reads_ended_;
+  were_reads_waiting_ = reads.begun > reads.ended;
+  reads_ended_ = reads.ended;
+  if (!stand_still || committer_.awaits_sync() || probe_.running()) return;
+  ORRERY_PROBE(runtime_.probes, "server.disk.probed");
+  probe_ = runtime_.domain.Spawn("disk probe", [this] {
+    WriteBatch batch;
+    batch.Delete(ColumnFamily::kMeta, "s/probe");  // No such row is ever stored.
+    committer_.Commit(batch, Durability::kSync).IgnoreError();
+  });
 }
 
 void DiskWatch::Measure(Duration passed) {

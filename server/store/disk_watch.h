@@ -7,17 +7,18 @@
 namespace orrery {
 
 class Committer;
+class Engine;
 struct Runtime;
 
-/// Measures fsync latency and detects a disk that hangs. It observes only the fsyncs of real writes, so an idle store
-/// looks healthy until its next write. Owned by the node.
+/// Measures fsync latency and detects a disk that hangs. It observes the fsyncs of real writes, and makes a write of
+/// its own only while reads stand still. So an idle store looks healthy until its next request. Owned by the node.
 class DiskWatch {
  public:
   /// The disk counts as slow for this long after an overdue fsync, so that leaders do not return between two stalls.
   static constexpr Duration kSlowFor = seconds(10);
 
   /// Starts monitoring. An fsync is overdue after `timeout`. The references must outlive this object.
-  DiskWatch(Runtime& runtime, const Committer& committer, Duration timeout);
+  DiskWatch(Runtime& runtime, Committer& committer, const Engine& engine, Duration timeout);
 
   /// How long writes have waited without any fsync completing. Time in which the process was paused does not count.
   Duration sync_waiting() const { return waiting_; }
@@ -30,10 +31,12 @@ class DiskWatch {
  private:
   void Run();
   void Poll(Duration passed);
+  void ProbeIfReadsWait();
   void Measure(Duration passed);
 
   Runtime& runtime_;
-  const Committer& committer_;
+  Committer& committer_;
+  const Engine& engine_;
   const Duration timeout_;
   uint64_t syncs_ = 0;
   bool was_waiting_ = false;
@@ -42,6 +45,9 @@ class DiskWatch {
   Duration sync_time_{0};
   Duration idle_{0};
   RecentMedian usual_sync_;
+  uint64_t reads_ended_ = 0;
+  bool were_reads_waiting_ = false;
+  Task probe_;
   Task loop_;
 };
 

@@ -129,7 +129,7 @@ TEST_CASE("Large store: indexes stay within the cache, and a partition that is r
       CHECK(ReadLargeStore(engine) == 0);
       CHECK(core.block_cache->GetUsage() <= kSmallCacheBytes);
       CHECK(core.page_cache_reads > 100);
-      CHECK(core.read_jobs > 100);
+      CHECK(core.read_jobs.begun > 100);
     });
     CHECK(harness.exit_reason().ok());
   }
@@ -140,9 +140,9 @@ TEST_CASE("Large store: the size of a range does not depend on what is in memory
   harness.Run([&](Runtime& runtime, Engine& engine) {
     FillLargeStore(runtime, engine);
     const KeyRange range{ColumnFamily::kData, LongKey(3000), LongKey(3020)};
-    const uint64_t jobs = CoreOfEngine(engine).read_jobs;
+    const uint64_t jobs = CoreOfEngine(engine).read_jobs.begun;
     const uint64_t cold_bytes = engine.ApproximateBytes(range);
-    CHECK(CoreOfEngine(engine).read_jobs == jobs + 1);
+    CHECK(CoreOfEngine(engine).read_jobs.begun == jobs + 1);
     harness.SetPageCacheHits(1);
     CHECK(engine.ApproximateBytes(range) == cold_bytes);
     CHECK(cold_bytes < LargeStoreOptions(0).file_bytes);

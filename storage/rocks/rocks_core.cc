@@ -107,7 +107,9 @@ bool RocksCore::TryInline(FunctionRef<void()> read, bool only_block_cache) {
 }
 
 void RocksCore::InReadJob(FunctionRef<void()> read) {
-  ++read_jobs;
+  ++read_jobs.begun;
+  // The fiber may be cancelled when the job has ended.
+  const std::unique_ptr<uint64_t, void (*)(uint64_t*)> at_end(&read_jobs.ended, [](uint64_t* ended) { ++*ended; });
   InJob(Lane::kRead, read);
 }
 

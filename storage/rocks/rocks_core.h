@@ -159,7 +159,7 @@ struct RocksCore {
   uint64_t read_steps = 0;        ///< Lookups, and entries that iterators have passed, of reads on behalf of the loop.
   uint64_t lookups = 0;           ///< Of single keys.
   uint64_t page_cache_reads = 0;  ///< Blocks that the loop has read itself.
-  uint64_t read_jobs = 0;         ///< Reads that it has left to another thread.
+  DiskReadCounts read_jobs;       ///< Reads that it has left to another thread.
   uint64_t written_rows = 0;      ///< Changes that RocksDB was given.
   SyncedSizes synced;             ///< The watch writes them.
   Task synced_writer;

@@ -321,7 +321,7 @@ std::vector<EngineFigure> RocksEngine::Figures() {
   figures.push_back({.name = "read_cache_bytes", .value = core_->caches.bytes()});
   figures.push_back({.name = "lookups", .value = core_->lookups});
   figures.push_back({.name = "page_cache_reads", .value = core_->page_cache_reads});
-  figures.push_back({.name = "read_jobs", .value = core_->read_jobs});
+  figures.push_back({.name = "read_jobs", .value = core_->read_jobs.begun});
   figures.push_back({.name = "paced_microseconds", .value = core_->pacer.paused_micros()});
   figures.push_back({.name = "written_rows", .value = core_->written_rows});
   core_->log->AddFigures(figures);

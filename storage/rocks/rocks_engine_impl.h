@@ -79,6 +79,7 @@ class RocksEngine final : public Engine {
   EngineBacklog Backlog() override;
   std::optional<Bytes> Observe(RowObserver* observer) override { return core_->observed.Observe(observer); }
   uint64_t Reclaims() override { return core_->reclaims; }
+  DiskReadCounts DiskReads() const override { return core_->read_jobs; }
   Status Compact(FunctionRef<bool(uint64_t)> has_room) override;
   Status Scrub(uint64_t below, FunctionRef<void(uint64_t, uint64_t)> after_file) override;
 

@@ -2,6 +2,8 @@
 #include "raft/region/snapshot/snapshot_message.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
+#include "server/node/store_services.h"
+#include "server/node_layers.h"
 #include "tests/cluster/ailing_cluster.h"
 
 // Bad links, slow stores and stuck regions that do not heal, and what the cluster says of them. Times are simulated.
@@ -93,6 +95,27 @@ TEST_CASE("Stuck region: its writes do not keep the other regions of its store f
     stories.push_back(other);
     REQUIRE(test.cluster.RunAll(stories));
   }
+}
+
+TEST_CASE("Hanging disk: a store whose reads wait notices it without a write") {
+  AilingCluster test({.stores = 4});
+  const NodeId hanging(4);
+  test.Pass(seconds(60));
+  test.world().SetDiskStuck(hanging, true);
+  test.Pass(seconds(10));
+  const NodeLayers layers = LayersOf(*test.world().NodeOf(hanging)).value();
+  REQUIRE(!layers.services.fitness().Describe().disk_slow());
+  Task reader;
+  test.world().RunInNode(hanging, [&](Runtime& runtime) {
+    reader = runtime.domain.Spawn("reader", [&] {
+      CHECK(layers.data.directory().engine().TakeSnapshot()->Sample({.family = ColumnFamily::kData}).ok());
+    });
+  });
+  test.Pass(seconds(10));
+  CHECK(layers.services.fitness().Describe().disk_slow());
+  test.world().SetDiskStuck(hanging, false);
+  test.Pass(seconds(1));
+  CHECK(!reader.running());
 }
 
 TEST_CASE("Slow store: it leads nothing within 30 s, and leaders return once") {
