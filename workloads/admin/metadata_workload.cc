@@ -61,7 +61,12 @@ Status FillKeyspace(WorkloadClient& client, const ClientOptions& options, const 
   TransactionClient transactions(client.runtime, *client.rpc, *client.pd, options);
   ORRERY_ASSIGN_OR_RETURN(const auto transaction, transactions.Begin({}, deadline));
   ORRERY_RETURN_IF_ERROR(transaction->Put(key, Bytes(300, 'v'), deadline));
-  return transaction->Commit(deadline).status();
+  Status committed = transaction->Commit(deadline).status();
+  if (committed.code() != StatusCode::kConflict) return committed;
+  // Nobody else writes the key, so only the transaction's age can explain a conflict.
+  ORRERY_ASSIGN_OR_RETURN(const Timestamp now, transactions.Now(deadline));
+  const bool is_too_old = milliseconds(PhysicalMs(now) - PhysicalMs(transaction->start())) >= client.retention;
+  return is_too_old ? client.Explain(RefusalCause::kTooOld, std::move(committed)) : committed;
 }
 
 }  // namespace
