@@ -1,9 +1,11 @@
 #include "cli/ctl/local_stop.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <vector>
 
 #include "api/cluster_api.h"
+#include "cli/common/endpoints.h"
 #include "cli/common/exit_code.h"
 #include "cli/common/json_bytes.h"
 #include "cli/common/output.h"
@@ -29,9 +31,9 @@ struct LocalVerdict {
   std::vector<std::string> obstacles;
 };
 
-/// Suspends.
+/// `others` are addresses of other stores. Suspends.
 Result<LocalVerdict> AskLocalStore(Runtime& runtime, joining::Dialer& dialer, const std::string& local,
-                                   const std::string& advertised) {
+                                   const std::vector<std::string>& others) {
   const Deadline deadline = Deadline::After(runtime.clock.Now(), kVerdictPatience);
   ORRERY_ASSIGN_OR_RETURN(const joining::Greeting greeting, dialer.Greet(local, deadline));
   if (greeting.is_blank()) return LocalVerdict();
@@ -45,7 +47,10 @@ Result<LocalVerdict> AskLocalStore(Runtime& runtime, joining::Dialer& dialer, co
   if (found.obstacles.empty() || !verdict.all_stop()) return found;
   // A cluster whose stores all stop, and have lost their names, is being taken down. Neither sign suffices alone.
   const Deadline soon = Deadline::After(runtime.clock.Now(), kLookupPatience);
-  if (dialer.Resolve(advertised, soon).code() == StatusCode::kNotFound) found.obstacles.clear();
+  const auto is_denied = [&](const std::string& other) {
+    return dialer.Resolve(other, soon).code() == StatusCode::kNotFound;
+  };
+  if (!others.empty() && std::ranges::all_of(others, is_denied)) found.obstacles.clear();
   return found;
 }
 
@@ -68,11 +73,14 @@ int CheckLocalStop(SessionOptions options, const std::string& address, bool wait
     Print(stderr, "orrery: --local needs the store's address in --store, and --endpoints or ORRERY_JOIN\n");
     return kExitUsage;
   }
+  // A machine's own name says nothing about the name server, because /etc/hosts has it.
+  std::vector<std::string> others = ParseStoreAddresses(options.endpoints).value_or({});
+  std::erase(others, address);
   options.endpoints = "127.0.0.1" + address.substr(colon);
   Result<LocalVerdict> verdict = LocalVerdict();
   const int code = RunAtEndpoints(options, [&](Runtime& runtime, joining::Dialer& dialer, const auto& endpoints) {
     const auto can_stop = [&] {
-      verdict = AskLocalStore(runtime, dialer, endpoints.front(), address);
+      verdict = AskLocalStore(runtime, dialer, endpoints.front(), others);
       return !waits || (verdict.ok() && verdict->obstacles.empty());
     };
     PollUntil(runtime, kAskAgainAfter, Deadline::After(runtime.clock.Now(), options.timeout()), can_stop);

@@ -25,8 +25,8 @@ struct ReconcileArguments {
   std::vector<std::string> settings;
 };
 
-/// Judges the settings as a store would, and returns those of the cluster's scope.
-Result<ClusterSettings> CheckSettings(const ReconcileArguments& arguments) {
+/// Judges the settings as a store would.
+Result<ReconcileGoal> GoalOf(const ReconcileArguments& arguments) {
   StoreArguments store;
   store.join = store.advertise = arguments.session.endpoints;
   store.data_directory = "unused";
@@ -35,11 +35,17 @@ Result<ClusterSettings> CheckSettings(const ReconcileArguments& arguments) {
   ORRERY_ASSIGN_OR_RETURN(const StoreSettings settings, LoadStoreSettings(store));
   ORRERY_ASSIGN_OR_RETURN(const StoreConfig config,
                           settings.cluster.ForStore(settings.cluster.stores.front().id, StartMode::kExisting));
-  ClusterSettings shared;
+  ORRERY_RETURN_IF_ERROR(RedisPassword(settings.cluster).status());
+  const ReconcileStep step = arguments.step == "before"    ? ReconcileStep::kBefore
+                             : arguments.step == "install" ? ReconcileStep::kInstall
+                                                           : ReconcileStep::kAfter;
+  ReconcileGoal goal{.step = step, .stores = arguments.stores, .patience = arguments.session.timeout()};
   for (const auto& [name, value] : OwnSettingsOf(config)) {
-    if (value.is_explicit && FindSharedSetting(name)->scope() == SettingScope::kCluster) shared[name] = value.text;
+    const SharedSetting& shared = *FindSharedSetting(name);
+    if (value.is_explicit && shared.scope() == SettingScope::kCluster) goal.settings[name] = value.text;
+    if (shared.kind == SharedSetting::Kind::kTiming) goal.timing[name] = value.text;
   }
-  return shared;
+  return goal;
 }
 
 /// The certificates may not exist before the first installation, so this needs none.
@@ -56,22 +62,17 @@ bool IsNothingInstalled(SessionOptions options, const WantedStores& stores) {
 int RunReconcile(ReconcileArguments& arguments) {
   arguments.stores.pattern = WithDefaultPort(arguments.stores.pattern);
   arguments.session.endpoints = arguments.stores.AddressOf(0);
-  const Result<ClusterSettings> settings = CheckSettings(arguments);
-  if (!settings.ok()) {
-    Print(stderr, "orrery: {}\n", ErrorLine(settings.status()));
-    return ExitCodeOf(settings.status());
+  const Result<ReconcileGoal> goal = GoalOf(arguments);
+  if (!goal.ok()) {
+    Print(stderr, "orrery: {}\n", ErrorLine(goal.status()));
+    return ExitCodeOf(goal.status());
   }
-  const ReconcileStep step = arguments.step == "before"    ? ReconcileStep::kBefore
-                             : arguments.step == "install" ? ReconcileStep::kInstall
-                                                           : ReconcileStep::kAfter;
-  if (step == ReconcileStep::kBefore && IsNothingInstalled(arguments.session, arguments.stores)) {
+  if (goal->step == ReconcileStep::kBefore && IsNothingInstalled(arguments.session, arguments.stores)) {
     Print("the settings are valid, and no store has an address yet\n");
     return kExitOk;
   }
-  const ReconcileGoal goal{
-      .step = step, .stores = arguments.stores, .settings = *settings, .patience = arguments.session.timeout()};
   return RunAtEndpoints(arguments.session, [&](Runtime& runtime, joining::Dialer& dialer, const auto& /*endpoints*/) {
-    return Reconciler(runtime, dialer, goal).Run();
+    return Reconciler(runtime, dialer, *goal).Run();
   });
 }
 

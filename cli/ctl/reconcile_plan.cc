@@ -18,7 +18,7 @@ std::string Describe(const Observation& seen) {
 }
 
 bool IsEmptied(const NumberedStore& store) {
-  return store.condition == StoreCondition::kDraining && store.replicas == 0;
+  return store.condition == StoreCondition::kDraining && store.replicas == 0 && !store.holds_driver;
 }
 
 /// An installation has no processes for the surplus stores, whose directories are still needed.
@@ -59,7 +59,8 @@ ReconcilePlan PlanServing(ReconcileStep step, const WantedStores& wanted, const 
       if (is_draining) plan.keep.push_back(store.id);
     } else if (!IsEmptied(store)) {
       if (!is_draining) plan.drain.push_back(store.id);
-      awaited.push_back(fmt::format("store {} has {} replicas left", store.id.value(), store.replicas));
+      awaited.push_back(fmt::format("store {} has {} replicas left{}", store.id.value(), store.replicas,
+                                    store.holds_driver ? ", and is a member of the placement driver" : ""));
     } else if (step == ReconcileStep::kAfter) {
       // A store that is removed while it runs would join again under a new id.
       if (seen.knows_names && std::ranges::count(seen.surplus, store.number) == 0) {
@@ -72,6 +73,10 @@ ReconcilePlan PlanServing(ReconcileStep step, const WantedStores& wanted, const 
   // A drain may need a lower number of replicas.
   plan.sets_settings = step == ReconcileStep::kAfter || !awaited.empty();
   plan.is_done = awaited.empty();
+  for (const NumberedStore& store : seen.stores) {
+    const bool is_away = store.condition == StoreCondition::kSilent || store.condition == StoreCondition::kDown;
+    if (is_away && !plan.is_done) awaited.push_back(wanted.AddressOf(store.number) + " is down");
+  }
   plan.note = fmt::format("{}", fmt::join(awaited, "; "));
   return plan;
 }

@@ -35,14 +35,16 @@ enum class ClusterState : uint8_t {
 struct NumberedStore {
   uint32_t number = 0;
   StoreId id;
-  StoreCondition condition = StoreCondition::kUnknown;  ///< Only a serving cluster tells this and `replicas`.
+  StoreCondition condition = StoreCondition::kUnknown;  ///< Only a serving cluster tells this and the rest.
   uint32_t replicas = 0;
+  bool holds_driver = false;  ///< It is a member of the placement driver.
 };
 
 /// One look at a cluster and at its names.
 struct Observation {
   ClusterState state = ClusterState::kUnknown;
   std::vector<NumberedStore> stores;  ///< Without removed ones. If the cluster is down, they may be out of date.
+  uint32_t other_stores = 0;          ///< The number of stores whose addresses are not of the series.
   /// The numbers from `count` on whose processes may still exist, because the name server has not denied their names.
   std::vector<uint32_t> surplus;
   bool knows_names = false;  ///< The name server has given an address for a wanted store.

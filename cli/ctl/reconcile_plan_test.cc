@@ -65,6 +65,11 @@ TEST_CASE("Reconcile: a store is removed once it is empty, and a working name se
   Observation seen = FiveStores(kServing);
   for (const size_t number : {1, 3, 4}) seen.stores[number].condition = StoreCondition::kDraining;
   seen.stores[3].replicas = seen.stores[4].replicas = 0;
+  seen.stores[3].holds_driver = true;
+  seen.stores[0].condition = StoreCondition::kSilent;
+  CHECK(!PlanForThree(kBefore, seen).is_done);
+  CHECK(PlanForThree(kBefore, seen).note.ends_with("of the placement driver; db-0.example:7700 is down"));
+  seen.stores[3].holds_driver = false;
   CHECK(PlanForThree(kBefore, seen).is_done);
   CHECK(PlanForThree(kBefore, seen).keep == std::vector{StoreId(2)});
   CHECK(PlanForThree(kInstall, seen).refusal.ok());

@@ -13,12 +13,12 @@
 #include "client/caller.h"
 #include "runtime/address_book.h"
 #include "runtime/base/escape.h"
+#include "runtime/base/parse_digits.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/retry.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/runtime.h"
 #include "server/join/founding.h"
-#include "server/page/cluster_survey.h"
 
 namespace orrery::cli {
 namespace {
@@ -68,6 +68,16 @@ uint64_t SurplusReplicas(const WantedStores& wanted, const Observation& seen) {
   return replicas;
 }
 
+/// Returns a value other than `value` that a running store has for a setting, if there is one.
+std::optional<std::string> OtherValue(const ClusterFindings& findings, const std::string& name,
+                                      const std::string& value) {
+  for (const StoreFindings& store : findings.stores) {
+    const SettingMap own = store.process ? SettingMapOf(store.process->own_settings()) : SettingMap();
+    if (own.contains(name) && own.at(name).text != value) return own.at(name).text;
+  }
+  return std::nullopt;
+}
+
 /// Waiting does not mend these.
 bool IsFinal(const Status& status) {
   return status.code() == StatusCode::kInvalidArgument || status.code() == StatusCode::kWrongTarget ||
@@ -93,7 +103,8 @@ Status Reconciler::Run() {
     if (seen.state != ClusterState::kDown) not_down_at = now;
     const ReconcilePlan plan = PlanReconciling(goal_.step, goal_.stores, seen, now - not_down_at > kStaysDownAfter);
     ORRERY_RETURN_IF_ERROR(plan.refusal);
-    const Status done = CarryOut(plan);
+    Status done = CheckFits(seen);
+    if (done.ok()) done = CarryOut(plan);
     if (IsFinal(done)) return done;
     const std::string note = done.ok() ? plan.note : std::string(done.message());
     if (std::exchange(said, note) != note && !note.empty()) Say(note);
@@ -146,19 +157,49 @@ Status Reconciler::AskStores(ClusterId cluster, const std::vector<StoreAddress>&
   const auto add = [&](StoreId id, const std::string& address, StoreCondition condition, uint32_t replicas) {
     if (condition == StoreCondition::kTombstone) return;
     line.runtime.addresses.AddFallback(NodeIdOf(id), address);
-    if (const auto number = goal_.stores.NumberOf(address)) seen.stores.push_back({*number, id, condition, replicas});
+    const std::optional<uint32_t> number = goal_.stores.NumberOf(address);
+    if (number) seen.stores.push_back({*number, id, condition, replicas});
+    seen.other_stores += number ? 0 : 1;
   };
-  const Result<PdOverview> overview = pd_->Overview(Soon());
+  const auto members = pd_->Ask(KvMethod::kMembers, Encode(ChecksumRequest{.region = kPdRegion}), Soon());
+  const Result<PdOverview> overview = members.ok() ? pd_->Overview(Soon()) : members.status();
   if (IsAccessDenied(overview.status())) return overview.status();
   seen.state = overview.ok() ? ClusterState::kServing : ClusterState::kDown;
   if (overview.ok()) {
     for (const StoreOverview& one : overview->stores) add(one.store, one.address, one.condition(), one.replicas);
+    ORRERY_ASSIGN_OR_RETURN(const MembersResponse driver, Decode<MembersResponse>(*members));
+    for (NumberedStore& store : seen.stores)
+      store.holds_driver = std::ranges::count(driver.members, store.id, &Member::store) > 0;
     return Status::Ok();
   }
   const RpcReply local =
       Caller(line.runtime, line.rpc).CallOnce(asked.front(), {KvMethod::kRegions, Encode(RegionsRequest())}, Soon());
   const RegionsResponse known = Decode<RegionsResponse>(local.payload).value_or(RegionsResponse());
   for (const StoreAddress& one : known.stores) add(one.store, one.address, StoreCondition::kUnknown, 0);
+  return Status::Ok();
+}
+
+/// Refuses a change that the serving cluster cannot follow, before any process is changed.
+Status Reconciler::CheckFits(const Observation& seen) {
+  if (goal_.step != ReconcileStep::kBefore || seen.state != ClusterState::kServing) return Status::Ok();
+  ORRERY_ASSIGN_OR_RETURN(ClusterSettings settings, ReadSettings(*pd_, Soon()));
+  const ClusterFindings findings = Survey();
+  for (const auto& [name, value] : goal_.timing) {
+    const std::optional<std::string> other = OtherValue(findings, name, value);
+    if (!other) continue;
+    return {StatusCode::kInvalidArgument,
+            fmt::format("{} is {} at the running stores, and lease reads need it to be equal", name, *other)};
+  }
+  const auto is_surplus = [this](const NumberedStore& store) { return store.number >= goal_.stores.count; };
+  if (std::ranges::none_of(seen.stores, is_surplus)) return Status::Ok();
+  for (const auto& [name, value] : goal_.settings) settings[name] = value;
+  const size_t remaining = goal_.stores.count + seen.other_stores;
+  for (const char* const name : {"replicas", "pd_members"}) {
+    if (ParseDigits<uint32_t>(settings[name]).value_or(0) <= remaining) continue;
+    return {StatusCode::kInvalidArgument,
+            fmt::format("placement.{} is {}, but only {} stores would remain: lower it too", name, settings[name],
+                        remaining)};
+  }
   return Status::Ok();
 }
 
@@ -192,24 +233,24 @@ Status Reconciler::Found() {
 Status Reconciler::SetSettings() {
   if (goal_.settings.empty()) return Status::Ok();
   ORRERY_ASSIGN_OR_RETURN(const ClusterSettings present, ReadSettings(*pd_, Soon()));
-  ClusterSurvey survey({.runtime = line_->runtime, .store = nullptr, .rpc = line_->rpc, .pd = &*pd_});
+  const ClusterFindings findings = Survey();
   ClusterSettings changes;
   for (const auto& [name, value] : goal_.settings) {
     const auto decided = present.find(name);
-    if (decided == present.end() && survey.findings().stores.empty()) survey.Run();
-    const auto has_other_value = [&name = name, &value = value](const StoreFindings& store) {
-      if (!store.process) return false;
-      const SettingMap own = SettingMapOf(store.process->own_settings());
-      return own.contains(name) && own.at(name).text != value;
-    };
-    const bool differs = decided == present.end() ? std::ranges::any_of(survey.findings().stores, has_other_value)
-                                                  : decided->second != value;
+    const bool differs =
+        decided == present.end() ? OtherValue(findings, name, value).has_value() : decided->second != value;
     if (differs) changes[name] = value;
   }
   if (changes.empty()) return Status::Ok();
   ORRERY_RETURN_IF_ERROR(ChangeSettings(*pd_, changes, Soon()).status());
   for (const auto& [name, value] : changes) Say(fmt::format("{} is set to {}", name, value));
   return Status::Ok();
+}
+
+ClusterFindings Reconciler::Survey() {
+  ClusterSurvey survey({.runtime = line_->runtime, .store = nullptr, .rpc = line_->rpc, .pd = &*pd_});
+  survey.Run();
+  return survey.findings();
 }
 
 std::vector<std::string> Reconciler::WantedAddresses() const {

@@ -7,6 +7,7 @@
 #include "cli/ctl/reconcile_plan.h"
 #include "client/pd_client.h"
 #include "client/settings_client.h"
+#include "server/page/cluster_survey.h"
 #include "server/store/addresses/dialer.h"
 
 namespace orrery::cli {
@@ -16,6 +17,7 @@ struct ReconcileGoal {
   ReconcileStep step = ReconcileStep::kBefore;
   WantedStores stores;
   ClusterSettings settings;  ///< Only those of the cluster's scope, in their normal spelling.
+  ClusterSettings timing;    ///< The values that a store refuses to start with, unless the cluster has the same.
   Duration patience{};       ///< How long it waits without progress.
 };
 
@@ -37,8 +39,10 @@ class Reconciler {
   Result<Observation> Observe();
   Status AskStores(ClusterId cluster, const std::vector<StoreAddress>& answering, Observation& seen);
   Status CarryOut(const ReconcilePlan& plan);
+  Status CheckFits(const Observation& seen);
   Status Found();
   Status SetSettings();
+  ClusterFindings Survey();
   std::vector<std::string> WantedAddresses() const;
   Deadline Soon() const;
 

@@ -105,15 +105,6 @@ void CreateIfMarked(const std::string& marker, StoreConfig& config) {
   };
 }
 
-/// What Redis' clients must say: the first line of the file that the configuration names.
-Result<std::string> RedisPassword(const ClusterConfig& cluster) {
-  const std::string& path = cluster.redis_password_file;
-  if (path.empty()) return std::string();
-  ORRERY_ASSIGN_OR_RETURN(std::string password, ReadFirstLine(path));
-  if (!password.empty()) return password;
-  return Status(StatusCode::kInvalidArgument, "redis.password_file: the first line of " + path + " is empty");
-}
-
 /// `orrery pd` may be started for a process that takes the driver over later, with `ctl member`.
 Status CheckRoles(const StoreConfig& config, const StoreArguments& arguments) {
   if (!arguments.only_pd || !config.placement.members.empty()) return Status::Ok();

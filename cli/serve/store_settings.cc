@@ -245,6 +245,14 @@ void StoreSettings::TakePlace(const joining::Place& place) {
   cluster.placement.replicas = static_cast<uint32_t>(std::min<size_t>(kJoinedCopies, stores));
 }
 
+Result<std::string> RedisPassword(const ClusterConfig& cluster) {
+  const std::string& path = cluster.redis_password_file;
+  if (path.empty()) return std::string();
+  ORRERY_ASSIGN_OR_RETURN(std::string password, ReadFirstLine(path));
+  if (!password.empty()) return password;
+  return Status(StatusCode::kInvalidArgument, "redis.password_file: the first line of " + path + " is empty");
+}
+
 bool Joins(const StoreArguments& given) {
   if (given.only_pd) return false;
   return !given.join.empty() || (!given.has_config_flag && !EnvironmentValue(kJoinVariable).empty());

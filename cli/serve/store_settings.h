@@ -20,6 +20,9 @@ struct StoreSettings {
   void TakePlace(const joining::Place& place);
 };
 
+/// Reads redis.password_file; empty if there is none. kInvalidArgument names the file. Blocks.
+Result<std::string> RedisPassword(const ClusterConfig& cluster);
+
 /// Whether the store finds its cluster and its id through --join or ORRERY_JOIN.
 bool Joins(const StoreArguments& given);
 

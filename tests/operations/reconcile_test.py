@@ -41,6 +41,9 @@ class Reconciling(JoiningCase):
         self.assertEqual(self.ctl("config", "show")["versions_kept_ms"], "3600000")
         self.assertEqual(self.reconcile("after", 4, "--set", "placement.versions_kept_ms=3600000"), "")
 
+        self.refused(USAGE, ["raft.election_ticks is 10"], *self.words("before", 4, "--set", "raft.election_ticks=20"))
+        self.refused(USAGE, ["cannot read"], *self.words("before", 4, "--set", "redis.password_file=absent"))
+        self.refused(USAGE, ["pd_members is 5"], *self.words("before", 3, "--set", "placement.pd_members=5"))
         self.reconcile("before", 3)
         self.assertEqual(self.states(), ["up"] * 3 + ["draining"])
         self.refused(UNAVAILABLE, ["may still exist"], *self.words("after", 3, "--timeout", 1))
