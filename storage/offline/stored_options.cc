@@ -32,6 +32,8 @@ Result<EngineOptions> ReadStoredOptions(const StoredPath& directory) {
   options.level_base_bytes = data.max_bytes_for_level_base;
   options.large_value_bytes = data.enable_blob_files ? data.min_blob_size : 0;
   options.compress = std::ranges::count(data.compression_per_level, rocksdb::kZSTD) > 0;
+  if (data.table_factory == nullptr)
+    return Status(StatusCode::kCorruption, what + ": it names an unknown kind of table");
   if (const auto* table = data.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>()) {
     options.block_bytes = table->block_size;
   }

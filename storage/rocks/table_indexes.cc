@@ -3,9 +3,14 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/version.h>
 
+#include <rocksdb/utilities/options_type.h>
+
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string>
+#include <unordered_map>
 #include <utility>
 
 #include "runtime/base/tunable_size.h"
@@ -40,9 +45,11 @@ class TableIndexes::Factory final : public rocksdb::TableFactory {
     table.metadata_cache_options.top_level_index_pinning = rocksdb::PinningTier::kNone;
     table.metadata_cache_options.unpartitioned_pinning = rocksdb::PinningTier::kNone;
     partitioned_and_unpinned_.reset(rocksdb::NewBlockBasedTableFactory(table));
+    RegisterOptions(whole_and_pinned_->GetOptions<rocksdb::BlockBasedTableOptions>(), &stored_options_);
   }
 
-  const char* Name() const override { return "OrreryTables"; }
+  /// It is stored in the file OPTIONS, where the offline commands of every release need this name and the block size.
+  const char* Name() const override { return kBlockBasedTableName(); }
   /// RocksDB finds the block cache through it.
   const Customizable* Inner() const override { return whole_and_pinned_.get(); }
 #if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 908
@@ -70,6 +77,8 @@ class TableIndexes::Factory final : public rocksdb::TableFactory {
   const std::shared_ptr<rocksdb::TableFactory> whole_and_pinned_;
   std::shared_ptr<rocksdb::TableFactory> partitioned_and_unpinned_;
   std::shared_ptr<rocksdb::Cache> cache_;
+  const std::unordered_map<std::string, rocksdb::OptionTypeInfo> stored_options_ = {
+      {"block_size", {offsetof(rocksdb::BlockBasedTableOptions, block_size), rocksdb::OptionType::kSizeT}}};
 };
 
 TableIndexes::TableIndexes(const EngineOptions& options)
