@@ -105,7 +105,7 @@ Status Reconciler::Run() {
     ORRERY_RETURN_IF_ERROR(plan.refusal);
     Status done = CheckFits(seen);
     if (done.ok()) done = CarryOut(plan);
-    if (IsFinal(done)) return done;
+    if (IsFinal(done) || (plan.founds && done.code() == StatusCode::kConflict)) return done;
     const std::string note = done.ok() ? plan.note : std::string(done.message());
     if (std::exchange(said, note) != note && !note.empty()) Say(note);
     if (done.ok() && plan.is_done) return Status::Ok();

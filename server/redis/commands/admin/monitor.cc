@@ -174,7 +174,7 @@ Result<RedisMonitor::Keyspace> RedisMonitor::ScanKeys() {
     ORRERY_RETURN_IF_ERROR(atomically_([&](RedisTransaction& transaction) -> Status {
       KeyCounts& counts = keyspace[database];
       if (counts.keys >= kCountedKeysMax || pages >= kCountedPagesMax) {
-        // The same draws each time keep the estimate steady while the keys are.
+        // It uses the same random numbers each time, so the estimate changes only if the keys do.
         ORRERY_RETURN_IF_ERROR(EstimateKeys(transaction, database, position, Random(database), counts));
         position.clear();
       } else {
