@@ -78,9 +78,9 @@ def recovery(release: Release) -> None:
     ctl("checksum")  # The survivor then has every acknowledged write.
     kubectl("delete", "pvc/data-db-1", "pvc/data-db-2", "pod/db-1", "pod/db-2", "--now")
     said = release.page.run("Recovering from a lost majority", count=3)
-    expect("may" in said and "lost" in said, f"the plan does not say what may be lost: {said}")
+    expect("MAY HAVE LOST ACKNOWLEDGED WRITES" in said, f"the plan does not say what may be lost: {said}")
     release.expect_stores(3)
-    expect(len(ctl("member", "list")["members"]) == 3, "the placement driver has not grown again")
+    eventually("three members of the placement driver", lambda: len(ctl("member", "list")["members"]) == 3)
     release.redis.check_acknowledged()
 
 
