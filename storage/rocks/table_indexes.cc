@@ -77,8 +77,11 @@ class TableIndexes::Factory final : public rocksdb::TableFactory {
   const std::shared_ptr<rocksdb::TableFactory> whole_and_pinned_;
   std::shared_ptr<rocksdb::TableFactory> partitioned_and_unpinned_;
   std::shared_ptr<rocksdb::Cache> cache_;
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Winvalid-offsetof"  // RocksDB describes its own options in the same way.
   const std::unordered_map<std::string, rocksdb::OptionTypeInfo> stored_options_ = {
       {"block_size", {offsetof(rocksdb::BlockBasedTableOptions, block_size), rocksdb::OptionType::kSizeT}}};
+#pragma GCC diagnostic pop
 };
 
 TableIndexes::TableIndexes(const EngineOptions& options)
