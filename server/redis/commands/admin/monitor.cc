@@ -171,7 +171,7 @@ Result<RedisMonitor::Keyspace> RedisMonitor::ScanKeys() {
   Keyspace keyspace = {};
   Bytes position;
   for (uint32_t database = 0, pages = 0; database < kRedisDatabases;) {
-    ORRERY_RETURN_IF_ERROR(atomically_([&](RedisTransaction& transaction) -> Status {
+    const auto count_page = [&](RedisTransaction& transaction) -> Status {
       KeyCounts& counts = keyspace[database];
       if (counts.keys >= kCountedKeysMax || pages >= kCountedPagesMax) {
         // It uses the same random numbers each time, so the estimate changes only if the keys do.
@@ -187,7 +187,8 @@ Result<RedisMonitor::Keyspace> RedisMonitor::ScanKeys() {
       pages = position.empty() ? 0 : pages + 1;
       if (position.empty()) ++database;
       return Status::Ok();
-    }));
+    };
+    ORRERY_RETURN_IF_ERROR(atomically_(count_page));
   }
   return keyspace;
 }
