@@ -103,6 +103,8 @@ class KvClient {
                   Deadline deadline);
   /// The regions that hold the row keys of [begin, end), by key, as far as stores answer before the deadline.
   Result<std::vector<KnownRegion>> Regions(Bytes begin, Bytes end, Deadline deadline);
+  /// How many of the first `keys` lie in one region, as far as this client knows. Requires: `keys` is not empty.
+  Result<size_t> CountInFirstRegion(const std::vector<ByteView>& keys, Deadline deadline);
 
   /// For the first region, and where nobody is known yet.
   Router& router() { return sender_.regions().router(); }

@@ -376,6 +376,13 @@ Status KvClient::PutTogether(std::vector<KeyValue> pairs, Deadline deadline, uin
   return AtomicBatchStatus(WriteRows(rows, StoreMethod::kRawBatchPut, request, response, kAnyRegion, deadline));
 }
 
+Result<size_t> KvClient::CountInFirstRegion(const std::vector<ByteView>& keys, Deadline deadline) {
+  ORRERY_ASSERT(!keys.empty());
+  ORRERY_ASSIGN_OR_RETURN(const RequestSender::Route route, sender_.Locate({.row_key = RowOf(keys.front())}, deadline));
+  const auto is_outside = [&](ByteView key) { return !route->region.Contains(RowOf(key)); };
+  return static_cast<size_t>(std::find_if(keys.begin() + 1, keys.end(), is_outside) - keys.begin());
+}
+
 Status KvClient::Write(std::vector<Mutation> batch, Deadline deadline) {
   WriteOp op = WriteOp::Batch(std::move(batch));
   ORRERY_RETURN_IF_ERROR(ValidateWrite(op));

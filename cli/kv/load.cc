@@ -29,10 +29,19 @@ Status PutTogether(Session& session, std::span<const Record> records, Deadline d
   return session.kv.PutTogether(std::move(pairs), deadline);
 }
 
+/// Makes one write for each region.
 Status PutAll(Session& session, std::span<const Record> records) {
-  return PutInParts(
-      std::bind_front(PutTogether, std::ref(session)), records, [&] { return session.deadline(); },
-      session.runtime.clock);
+  while (!records.empty()) {
+    std::vector<ByteView> keys;
+    for (const Record& record : records) keys.emplace_back(record.key);
+    const Result<size_t> count = session.kv.CountInFirstRegion(keys, session.deadline());
+    if (!count.ok()) return count.status().Wrap("key " + Printable(keys.front()));
+    ORRERY_RETURN_IF_ERROR(PutInParts(
+        std::bind_front(PutTogether, std::ref(session)), records.first(*count), [&] { return session.deadline(); },
+        session.runtime.clock));
+    records = records.subspan(*count);
+  }
+  return Status::Ok();
 }
 
 /// "in 0.1 s (120 records/s)".

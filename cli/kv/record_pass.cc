@@ -16,6 +16,7 @@ namespace {
 /// second: each record has to be answered within the timeout.
 constexpr size_t kBytesUnderWayMax = size_t{3} << 20;
 
+constexpr size_t kSortedBytesMax = size_t{8} << 20;
 constexpr size_t kRecordOverheadBytes = 256;
 
 size_t SizeOf(const Record& record) {
@@ -26,6 +27,38 @@ size_t SizeOf(const Record& record) {
 Status ReadError(const Status& status, const std::string& path) {
   return status.code() == StatusCode::kTooLarge ? status : status.Wrap(path);
 }
+
+/// Reads ahead and sorts, so that a batch holds neighbouring keys and goes to few regions. Records with the same key
+/// keep their order.
+class SortingReader {
+ public:
+  /// With a `bytes_max` of 0 it does not read ahead. `reader` outlives it.
+  SortingReader(RecordReader& reader, size_t bytes_max) : reader_(reader), bytes_max_(bytes_max) {}
+
+  Result<std::optional<Record>> Next() {
+    if (sorted_.empty()) ORRERY_RETURN_IF_ERROR(Fill());
+    if (sorted_.empty()) return std::optional<Record>();
+    std::optional<Record> first = std::move(sorted_.front());
+    sorted_.pop_front();
+    return first;
+  }
+
+ private:
+  Status Fill() {
+    for (size_t bytes = 0; !has_ended_ && bytes <= bytes_max_;) {
+      ORRERY_ASSIGN_OR_RETURN(std::optional<Record> record, reader_.Next());
+      has_ended_ = !record;
+      if (record) bytes += SizeOf(sorted_.emplace_back(*std::move(record)));
+    }
+    std::ranges::stable_sort(sorted_, {}, &Record::key);
+    return Status::Ok();
+  }
+
+  RecordReader& reader_;
+  const size_t bytes_max_;
+  std::deque<Record> sorted_;
+  bool has_ended_ = false;
+};
 
 }  // namespace
 
@@ -51,11 +84,13 @@ Status RecordPass::RunInBatches(const BatchWork& work, size_t batch_bytes_max) {
   ORRERY_ASSIGN_OR_RETURN(const uint64_t total, Count());
   ORRERY_ASSIGN_OR_RETURN(TextInput input, TextInput::Open(options_.path, session_.runtime.scheduler));
   RecordReader reader(input, options_.format);
+  // A record from a pipe must not wait for later ones.
+  SortingReader records(reader, input.repeatable() && batch_bytes_max > 0 ? kSortedBytesMax : 0);
   Progress progress(what_, total);
   size_t workers = 0;
   TaskGroup tasks(session_.runtime.domain, "record", options_.concurrency);
   for (uint64_t ordinal = 0; error_.ok(); ++ordinal) {
-    Result<std::optional<Record>> next = reader.Next();
+    Result<std::optional<Record>> next = records.Next();
     if (!next.ok()) Note(ReadError(next.status(), options_.path));
     if (!next.ok() || !next->has_value()) break;
     AwaitTurn(**next);
