@@ -81,6 +81,7 @@ Result<std::unique_ptr<Reader>> Reader::Open(Disk& disk, const std::string& fold
   ORRERY_RETURN_IF_ERROR(reader->CheckEnd());
   ORRERY_RETURN_IF_ERROR(reader->CheckManifestLength());
   reader->resumption_.files = std::move(generations);
+  reader->ListLogRows();
   std::ranges::sort(reader->ingested_, {}, &Ingested::first);
   ByteView reach;
   for (Ingested& table : reader->ingested_) reach = table.reach = std::max<ByteView>(reach, table.last);
@@ -145,6 +146,15 @@ Status Reader::NoteGroup(ByteView payload, Position at, uint64_t sequence) {
     }
     return Status::Ok();
   });
+}
+
+/// In the order of their keys, the rows of many regions would make the replay read each segment many times.
+void Reader::ListLogRows() {
+  for (auto row = held_.From({}); row; row = held_.From({})) {
+    log_rows_.push_back(*row);
+    held_.Erase(row->name);
+  }
+  std::ranges::sort(log_rows_, {}, [](const HeldRows::Row& row) { return row.extent.at; });
 }
 
 Status Reader::CheckEnd() const {
@@ -220,12 +230,10 @@ Result<WriteBatch> Reader::Next() {
     }
     ORRERY_RETURN_IF_ERROR(replayed);
   }
-  for (Bytes value; out.size_bytes() < kReplayBatchBytes; value.clear()) {
-    const std::optional<HeldRows::Row> row = held_.From({});
-    if (!row) break;
-    ORRERY_RETURN_IF_ERROR(files_.Read(row->extent, value));
-    out.Put(ColumnFamily::kRaft, row->name.Key(), value);
-    held_.Erase(row->name);
+  for (Bytes value; !log_rows_.empty() && out.size_bytes() < kReplayBatchBytes; log_rows_.pop_front()) {
+    value.clear();
+    ORRERY_RETURN_IF_ERROR(files_.Read(log_rows_.front().extent, value));
+    out.Put(ColumnFamily::kRaft, log_rows_.front().name.Key(), value);
   }
   return out;
 }

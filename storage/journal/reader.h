@@ -45,6 +45,7 @@ class Reader {
 
   Status Scan(uint64_t generation);
   Status NoteGroup(ByteView payload, Position at, uint64_t sequence);
+  void ListLogRows();
   Status CheckEnd() const;
   Status CheckManifestLength() const;
   Result<WriteBatch> Unpatch(ByteView body);
@@ -61,8 +62,9 @@ class Reader {
   Position end_;  ///< The end of the last intact group.
   std::optional<Position> torn_at_;
   std::deque<Extent> unflushed_;
-  HeldRows held_;
-  std::vector<Ingested> ingested_;  ///< Sorted by `first`.
+  HeldRows held_;                       ///< Used while the segments are scanned.
+  std::deque<HeldRows::Row> log_rows_;  ///< The live log rows that were not returned yet, sorted by position.
+  std::vector<Ingested> ingested_;      ///< Sorted by `first`.
 };
 
 }  // namespace orrery::journal

@@ -1,6 +1,7 @@
 """Counts the rows that a store reads for small questions about a larger set of keys."""
 
 import json
+import pathlib
 import random
 import re
 import time
@@ -121,6 +122,29 @@ class ReadCosts(FeedCase):
         whole = region_of(0)
         self.assertLess(rows_read(cluster, lambda: cluster.run("ctl", "region", "split", "--region", whole)), KEYS / 20)
         self.assertNotEqual(region_of(KEYS * 45 // 100), region_of(KEYS * 55 // 100))
+
+    def test_a_shuffled_file_is_loaded_with_few_log_entries_and_its_last_records_win(self) -> None:
+        cluster = self.cluster_of(1)
+        keys = [f"k{number:06}" for number in range(KEYS)]
+        cluster.run("ctl", "region", "split", *(word for key in keys[300::300] for word in ("--key", key)))
+        lines = [f"{key}\t{value * 400}\n" for value in "ab" for key in random.Random(value).sample(keys, KEYS)]
+        path = self.folder / "shuffled.tsv"
+        path.write_text("".join(lines))
+        before = metric(cluster, "orrery_rocksdb_written_rows")
+        cluster.run("kv", "load", "--format", "tsv", path)
+        self.assertLess(metric(cluster, "orrery_rocksdb_written_rows") - before, 1.5 * len(lines))
+        self.assertEqual({line.split()[1][0] for line in cluster.run("kv", "scan").splitlines()}, {"b"})
+
+    def test_a_restart_reads_the_journal_a_few_times_however_many_regions_it_holds(self) -> None:
+        cluster = self.cluster_of(1, "[storage]\nreclaim_after_ms = 0\nscrub_interval_ms = 0\n")
+        keys = [f"k{number:03}" for number in range(12)]  # Few enough that the reader bridges the gaps in each log.
+        cluster.run("ctl", "region", "split", *(word for key in keys for word in ("--key", key)))
+        for _ in range(120):
+            self.load(cluster, dict.fromkeys(keys, "v" * 100))
+        journal_bytes = sum(path.stat().st_size for path in cluster.data(1).rglob("*.jnl"))
+        self.restart(cluster)
+        bytes_read = int(pathlib.Path(f"/proc/{cluster.pid(1)}/io").read_text().split()[1])
+        self.assertLess(bytes_read, 5 * journal_bytes)
 
     def test_info_estimates_keys_of_different_shapes_and_dbsize_stays_exact(self) -> None:
         cluster = self.filled()
