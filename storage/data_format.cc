@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "runtime/encryption/master_keys.h"
+#include "storage/journal/format.h"
 #include "storage/key_codec.h"
 #include "storage/rocks/file_system_env.h"
 #include "storage/rocks/rocks_core.h"
@@ -71,6 +72,8 @@ Result<DataFormat> DetectDataFormat(const std::string& directory, rocksdb::Env* 
   if (has(std::string(kFormat0Folder) + "/engine") && has(std::string(kMigrationFolder) + "/engine")) {
     return DataFormat::kSwitching;
   }
+  // No release that reads format 0 has a journal. This spares a start two passes over the manifest.
+  if (has(journal::CheckpointPath("engine"))) return DataFormat::kCurrent;
   const bool created = has("engine.created");
   if (!created && !has("engine/CURRENT")) return DataFormat::kCurrent;
   const std::string engine = directory + "/engine";
