@@ -184,6 +184,27 @@ TEST_CASE("Large store: whole indexes, as earlier releases wrote them, are rewri
   });
 }
 
+TEST_CASE("Large store: a start reads few indexes, even if the cache has room for all") {
+  EngineOptions options = LargeStoreOptions(4 * kAmpleCacheBytes);
+  options.block_bytes = 256;
+  SimHarness harness{Random(6), options};
+  harness.Run([](Runtime& runtime, Engine& engine) {
+    for (uint64_t number = 0; number < 2000; ++number) {
+      WriteBatch batch;
+      batch.Put(ColumnFamily::kData, Bytes(2000, 'a') + LongKey(number), "");
+      while (!engine.Apply(batch).ok()) runtime.scheduler.SleepFor(seconds(1));
+    }
+    FillLargeStore(runtime, engine);
+  });
+  harness.Run([](Runtime&, Engine& engine) {
+    uint64_t index_bytes = 0;
+    for (const auto& [path, table] : DataTables(engine)) index_bytes += table.index_bytes;
+    CHECK(AreAllTables(engine, false));
+    CHECK(CoreOfEngine(engine).block_cache->GetUsage() < index_bytes / 3);
+    CHECK(ReadLargeStore(engine) == 0);
+  });
+}
+
 TEST_CASE("Large store: small changes at both ends rewrite none of the tables between them") {
   SimHarness harness{Random(5), LargeStoreOptions(kAmpleCacheBytes)};
   harness.Run([](Runtime& runtime, Engine& engine) {

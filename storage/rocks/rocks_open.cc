@@ -120,6 +120,7 @@ Status OpenDb(RocksCore& core, bool created) {
   rocksdb::DB* db = nullptr;
   const rocksdb::Status status = rocksdb::DB::Open(options, path, families, &handles, &db);
   core.db.reset(db);
+  core.indexes->OnEngineOpen();
   if (!status.ok()) {
     return OpenStatus(WithDamagedTable(status, {options, families.front().options}, path), core.options.folder);
   }

@@ -24,6 +24,8 @@ namespace {
 constexpr uint64_t kWholeIndexDivisor = 16;
 constexpr uint64_t kWholeIndexBytesMin = uint64_t{64} << 10;
 constexpr TunableSize kWholeIndexBytes("size.storage.whole_index_bytes", SIZE_MAX);
+/// What is pinned must be read at once, and all else is read when it is needed.
+constexpr uint64_t kPinnedAtStartBytesMax = uint64_t{1} << 20;
 /// Large partitions keep the top level small. A read on the event loop may take 64 KiB, which covers a filter
 /// partition, an index partition and a block.
 constexpr uint64_t kPartitionBytesMin = 256;
@@ -62,7 +64,7 @@ class TableIndexes::Factory final : public rocksdb::TableFactory {
   rocksdb::Status NewTableReader(const rocksdb::ReadOptions& read, const rocksdb::TableReaderOptions& options,
                                  std::unique_ptr<rocksdb::RandomAccessFileReader>&& file, uint64_t file_bytes,
                                  std::unique_ptr<rocksdb::TableReader>* reader, bool prefetches) const override {
-    const bool pins = cache_->GetPinnedUsage() < 2 * owner_.whole_bytes_max_;
+    const bool pins = cache_->GetPinnedUsage() < owner_.pinned_bytes_max_;
     return (pins ? whole_and_pinned_ : partitioned_and_unpinned_)
         ->NewTableReader(read, options, std::move(file), file_bytes, reader, prefetches);
   }
@@ -88,7 +90,12 @@ TableIndexes::TableIndexes(const EngineOptions& options)
     : whole_bytes_max_(
           kWholeIndexBytes.Cap(std::max(options.block_cache_bytes / kWholeIndexDivisor, kWholeIndexBytesMin))),
       partition_bytes_(
-          std::clamp(options.file_bytes / kFileBytesPerPartitionByte, kPartitionBytesMin, kPartitionBytesMax)) {}
+          std::clamp(options.file_bytes / kFileBytesPerPartitionByte, kPartitionBytesMin, kPartitionBytesMax)),
+      pinned_bytes_max_(std::min(2 * whole_bytes_max_, kPinnedAtStartBytesMax)) {}
+
+void TableIndexes::OnEngineOpen() {
+  pinned_bytes_max_ = 2 * whole_bytes_max_;
+}
 
 std::shared_ptr<rocksdb::TableFactory> TableIndexes::Wrap(std::shared_ptr<rocksdb::TableFactory> whole) const {
   return std::make_shared<Factory>(*this, std::move(whole));
