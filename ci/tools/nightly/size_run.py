@@ -39,6 +39,8 @@ OUTAGE_ROWS_PER_ROUND = 5000
 LEFT_SHARE = 0.2
 MEMTABLE_BYTES = 32 * MB
 JOURNAL_BYTES_AT_REST = MB
+RETENTION_SECONDS = 600  # The default.
+LOADING_RETENTION_SECONDS = 10  # Twice the time between two rounds of the search for garbage.
 
 
 class Waits(NamedTuple):
@@ -99,6 +101,7 @@ class SizeRun:
         rows = -(-size_bytes // (len(FOUNDERS) * RAW_VALUE_BYTES))
         for places in first_places(rows // RAW_ROWS_PER_REDIS_KEY):
             redis.write(draw, places)
+        self._cluster.ctl("config", "set", f"versions_kept_ms={LOADING_RETENTION_SECONDS}s")
         began = time.monotonic()
         for places in first_places(rows):
             raw.write(draw, places)
@@ -116,9 +119,25 @@ class SizeRun:
 
         self._begin("waiting for checkpoints and compactions")
         wait_for("the journals are empty, and no compaction runs", STALL_SECONDS, have_settled)
+        self._await_first_search()
         self._figures.update({"on disk: MB": file_bytes(self._cluster.folder) / MB, "raw rows": raw.count,
                               "Redis keys": redis.count, "regions": len(self._cluster.ctl("region", "list"))})
         return raw, redis
+
+    def _await_first_search(self) -> None:
+        """Every loaded key is searched once for garbage, when the retention has passed. That is a cost of the load, and
+        must not fall into a later step. So the retention is short until then."""
+        def searched() -> float:
+            return sum(self.meter.metrics(store)["cleanup_read_rows_total"] for store in FOUNDERS)
+
+        def has_ended() -> bool:
+            before = searched()
+            time.sleep(2 * LOADING_RETENTION_SECONDS)
+            return searched() == before
+
+        self._begin("waiting for the search for garbage")
+        wait_for("the search for garbage ends", HANG_SECONDS, has_ended)
+        self._cluster.ctl("config", "set", f"versions_kept_ms={RETENTION_SECONDS}s")
 
     def _stop(self, store: int, kill: bool) -> None:
         self.meter.note_memory()
@@ -135,10 +154,12 @@ class SizeRun:
         wait_for(f"store {store} catches up", HANG_SECONDS, has_caught_up)
 
     def _start_again(self, step: str) -> None:
+        # A start checks the journal's last file to its end. If that is a reused one, it has 4 MB however little it holds.
+        last_file_bytes = max(self._cluster.data(VICTIM).rglob("*.jnl")).stat().st_size
         with self.meter.counting(step):
             self._cluster.start(VICTIM)
             self._await_caught_up(VICTIM)
-        self._figures[f"{step}: MB read"] = self.meter.bytes_read(VICTIM) / MB
+        self._figures[f"{step}: MB read"] = (self.meter.bytes_read(VICTIM) - last_file_bytes) / MB
         self._figures[f"{step}: memory in MiB"] = self._cluster.peak_memory(VICTIM) / 2**20
 
     def _restart(self, load: SteadyLoad) -> None:

@@ -14,7 +14,7 @@ RECLAIM_SECONDS_MAX = 300
 # A figure of the small run counts as at least its floor, because the ratio of two counts near zero is noise.
 # Idle stores read and write up to a hundred rows a second, and a measured step with its rest takes some ten seconds.
 ROWS_FLOOR = 2000
-# What a start reads of the journal varies by about 3 MB with the moment at which the store ended.
+# A start reads the manifest three times, and that grows by up to 1 MB with what the store did since its last start.
 START_MB_FLOOR = 4
 # A leader that changes during the outage may send a region that its predecessor would have served from the log.
 SNAPSHOTS_FLOOR = 1
