@@ -50,6 +50,18 @@ std::vector<StoreId> FrozenCandidates(SimCluster& cluster, Random random) {
   return stores;
 }
 
+/// Whether the two stores can learn of a relay while their link is broken. A store that joins or registers later
+/// becomes known through the placement driver, which is of no use if that itself needs the link.
+bool CanFindRelay(const SimCluster& cluster, StoreId one, StoreId other) {
+  const std::vector<RegionId> regions = cluster.Regions();
+  const Electorate first = cluster.oracle().ElectorateOf(regions.front());
+  if (first.IsQuorum(CoreWithout(cluster, {one})) || first.IsQuorum(CoreWithout(cluster, {other}))) return true;
+  return std::ranges::any_of(CoreWithout(cluster, {one, other}), [&](StoreId store) {
+    const auto has_store = [&](RegionId id) { return cluster.oracle().ElectorateOf(id).members.contains(store); };
+    return cluster.KnownToClients(store) || std::ranges::any_of(regions, has_store);
+  });
+}
+
 void AddFrozenFault(SimCluster& cluster, const FrozenKind& kind, StoreId store, Random random, FrozenFaults& frozen) {
   FaultEntry fault{.id = fmt::format("frozen#{}", store.value()),
                    .kind = kind.kind,
@@ -94,7 +106,8 @@ FrozenFaults ChooseFrozenFaults(SimCluster& cluster, const Random& random) {
   const std::vector<StoreId> candidates = FrozenCandidates(cluster, random.Split("order"));
   if (kind->kind == FaultKind::kClogPair) {
     // A store of release 0.1.0 neither relays nor is relayed to.
-    if (!frozen.faults.empty() || candidates.size() < kRelayingStoresMin || cluster.shape().mixed_releases) {
+    if (!frozen.faults.empty() || candidates.size() < kRelayingStoresMin || cluster.shape().mixed_releases ||
+        !CanFindRelay(cluster, candidates[0], candidates[1])) {
       return frozen;
     }
     return {.faults = {{.id = "frozen#link",
