@@ -165,6 +165,17 @@ TEST_CASE("Restore: no fill waits for a store that fell silent while its regions
   CHECK(test.target().ProbeCount("region.fill.failed") == 0);
 }
 
+TEST_CASE("Restore: no region's writes wait for a store that sends but receives nothing") {
+  FillFixture test;
+  sim::World& world = test.target().world();
+  const Cluster::Body deafen = [&](faults::ClientHost&) {
+    world.Clog({NodeIdOf(StoreId(1)), NodeIdOf(StoreId(2))}, {NodeIdOf(StoreId(3))}, sim::Symmetry::kOneWay);
+  };
+  REQUIRE(test.Restore(deafen).status().ToString() == "OK");
+  CHECK(test.target().ProbeCount("backup.fill_given_up") == 2);
+  CHECK(test.target().ProbeCount("region.fill.held") == 0);
+}
+
 TEST_CASE("Restore: the old versions of a deleted key stay readable") {
   FillFixture test;
   const Bytes key = FilledKey(kFilledKeys / 2);

@@ -17,6 +17,7 @@ namespace {
 constexpr size_t kWaitingChunksMax = 4;
 /// The region's writes may be waiting, so a fill must notice soon that a member's store is gone.
 constexpr Duration kMembersCheckedEvery = milliseconds(250);
+constexpr Duration kFollowersCheckedEvery = milliseconds(10);
 
 Deadline TimeoutOf(const Store& store) {
   return Deadline::After(store.parts().runtime.clock.Now(), store.parts().options.snapshot_patience);
@@ -59,6 +60,23 @@ Status FillStream::Await(FunctionRef<bool()> condition) {
     const auto is_absent = [peer](const auto& member) { return peer != nullptr && peer->IsAbsent(member.first); };
     if (std::ranges::any_of(members_, is_absent)) Fail({StatusCode::kUnavailable, "a member has fallen silent"});
     if (deadline.PassedAt(clock.Now())) Fail({StatusCode::kTimeout, "it has made no progress"});
+  }
+  return status_;
+}
+
+Status FillStream::AwaitMembers() {
+  Runtime& runtime = store_.parts().runtime;
+  const RegionOptions& options = store_.parts().options;
+  const Deadline deadline = Deadline::After(runtime.clock.Now(), options.tick * options.raft.election_ticks);
+  ORRERY_ASSIGN_OR_RETURN(const Peer* peer, Leader());
+  const LogIndex committed = peer->raft().log().commit();
+  const auto follows = [&](const raft::Progress& member) {
+    return member.peer == self_ || (member.match >= committed && peer->IsInTouch(member));
+  };
+  while (!std::ranges::all_of(peer->raft().progress(), follows)) {
+    if (deadline.PassedAt(runtime.clock.Now())) return {StatusCode::kConflict, "a member does not follow the log"};
+    runtime.scheduler.SleepFor(kFollowersCheckedEvery);
+    ORRERY_ASSIGN_OR_RETURN(peer, Leader());
   }
   return status_;
 }
@@ -121,6 +139,7 @@ Status FillStream::Seal(FunctionRef<Status(const Peer&)> check) {
       [this] { return std::ranges::all_of(members_, [](const auto& member) { return member.second.empty(); }); }));
   ORRERY_ASSIGN_OR_RETURN(Peer * peer, Leader());
   ORRERY_ASSIGN_OR_RETURN(const LogIndex after, peer->HoldForFill());
+  ORRERY_PROBE(store_.parts().runtime.probes, "region.fill.held");
   const Status imported = ImportEverywhere(after, check);
   peer = store_.Find(region_);
   if (peer == nullptr || peer->stopped() || peer->id() != self_ || peer->term() != term_ || !peer->is_leader()) {

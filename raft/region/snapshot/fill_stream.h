@@ -32,6 +32,9 @@ class FillStream {
   /// Requires: `leader` leads. `store` must outlive the stream.
   FillStream(Store& store, const Peer& leader, KeySpan keys);
 
+  /// Fails with kConflict unless all members hold the committed entries within an election timeout. A store that sends
+  /// but receives nothing is not silent, and only this shows it before the region's writes wait for it. Suspends.
+  Status AwaitMembers();
   /// Adds a row. Fails with kInvalidArgument unless it is one of FilledRows(keys()) and follows the earlier rows of its
   /// family. Suspends while a member is behind, so that memory is bounded.
   Status Add(const SnapshotRow& row);

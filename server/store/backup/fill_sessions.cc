@@ -76,6 +76,7 @@ Status FillSessions::Begin(const backuppb::FillStep& step, const RegionSnapshot&
 Status FillSessions::Advance(Session& session, RegionId region, std::span<const RowChange> rows, bool is_last,
                              const Fence& fence) {
   FillStream& stream = *session.stream;
+  if (session.taken == 0) ORRERY_RETURN_IF_ERROR(stream.AwaitMembers());
   for (const RowChange& row : rows) {
     const ByteView value = row.value ? ByteView(*row.value) : ByteView();
     ORRERY_RETURN_IF_ERROR(stream.Add({.family = row.family, .key = row.key, .value = value}));
