@@ -1,5 +1,6 @@
 #include "sim/disk/sim_disk.h"
 
+#include <unordered_set>
 #include <utility>
 
 #include "sim/disk/sim_file.h"
@@ -117,7 +118,10 @@ Duration SimDisk::TakeDebt() {
 
 uint64_t SimDisk::used_bytes() const {
   uint64_t total = 0;
-  tree_.ForEachFile([&total](const std::string&, DiskNode& file) { total += file.image.live().size(); });
+  std::unordered_set<const DiskNode*> counted;  // A file with several names takes its space once.
+  tree_.ForEachFile([&](const std::string&, DiskNode& file) {
+    if (counted.insert(&file).second) total += file.image.live().size();
+  });
   return total;
 }
 

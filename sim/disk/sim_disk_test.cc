@@ -551,6 +551,15 @@ TEST_CASE("Failed writes: those of the engine's own files are counted, in this l
   CHECK(disk.first_failed_write() == StatusCode::kNoSpace);
 }
 
+TEST_CASE("Space: a second name of a file takes none") {
+  SimDisk disk({.random = Random(1)});
+  REQUIRE(disk.WriteFileDurably("a", Bytes(1000, 'a')).ok());
+  REQUIRE(disk.Link("a", "b").ok());
+  CHECK(disk.used_bytes() == 1000);
+  REQUIRE(disk.Remove("a").ok());
+  CHECK(disk.used_bytes() == 1000);
+}
+
 TEST_CASE("Logs: what a power loss could take of them is told, file by file") {
   SimDisk disk({.random = Random(1)});
   CHECK(disk.EndOfLogs().logs == 0);
