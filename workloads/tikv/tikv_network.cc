@@ -163,6 +163,8 @@ void TikvNetwork::AskStore(Endpoint to, const RpcRequestFrame& request, Deadline
                      keyspace](Result<Bytes> answer) {
     // A store that failed to forward to a healthy one is not asked to do so again, until it has answered.
     if (hop == to.node || (!answer.ok() && answers_[to.node])) answers_[hop] = answer.ok();
+    // TiKV's Go client checks a silent store every second, so it does not forward for long to one that is well.
+    if (hop != to.node && !answer.ok() && !answers_[to.node]) answers_.erase(to.node);
     if (hop != to.node && answer.ok()) ORRERY_PROBE(runtime_.probes, "tikv.forwarded_request_answered");
     if (answer.ok() && batched) answer = FromBatched(method, *answer);
     if (answer.ok() && transactional)
