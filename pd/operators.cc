@@ -18,9 +18,11 @@ Duration TimeFor(const Step& step, const RegionReport& report) {
 }
 
 /// A region with fewer than two keys has no halves, and no report says so. The split then waits for keys, and must not
-/// keep other requests waiting too. One that its store has begun goes on.
+/// keep other requests waiting too. Nor must a merge, which waits for every member. One that its store has begun goes
+/// on.
 bool GivesWay(const Operators::Course& course, Instant now) {
   const Step& step = course.what.steps[course.step];
+  if (step.kind == Step::Kind::kMerge) return now - course.step_began >= seconds(3);
   return step.kind == Step::Kind::kSplit && step.keys.empty() && now - course.step_began >= seconds(1);
 }
 

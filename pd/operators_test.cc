@@ -101,6 +101,16 @@ TEST_CASE("Operators: a split that finds no halves does not block the region") {
   }
 }
 
+TEST_CASE("Operators: a merge that waits for a member does not block the region") {
+  Fixture f;
+  const auto start = [&f](const Step& step, Duration at) {
+    return f.operators.Start({.region = RegionId(2), .steps = {step}}, f.report.region, Instant() + at).ok();
+  };
+  REQUIRE(start(Absorb(f.report.region, Region()), seconds(0)));
+  CHECK_FALSE(start(Split(f.report.region, {"k"}), seconds(2)));
+  CHECK(start(Split(f.report.region, {"k"}), seconds(3)));
+}
+
 TEST_CASE("Operators: each step has its time, and a large region more of it") {
   Fixture f;
   f.report.size_bytes = uint64_t{100} << 20;
