@@ -44,7 +44,7 @@ orrery_library(orrery_server
     node/start_sequence.cc join/directory.cc join/find_place.cc join/founding.cc join/founding_mark.cc join/id_choice.cc
     store/addresses/address_check.cc store/addresses/address_service.cc store/addresses/address_verdicts.cc
     store/addresses/address_watch.cc store/addresses/dialer.cc store/addresses/join_greeter.cc
-    etcd/etcd_member.cc etcd/etcd_service.cc etcd/etcd_watch_service.cc
+    etcd/etcd_member.cc etcd/etcd_pages.cc etcd/etcd_service.cc etcd/etcd_watch_service.cc
     feed/watch_events.cc feed/watch_service.cc store/feed/backlog_index.cc store/feed/feed_service.cc store/feed/lock_pusher.cc
     store/feed/quiet_confirmation.cc
     store/raw/raw_keys.cc store/raw/raw_ranges.cc store/raw/raw_reader.cc store/raw/raw_service.cc

@@ -10,12 +10,19 @@
 #include "pd/etcd/etcd_validation.h"
 #include "pd/state/pd_machine.h"
 #include "raft/region/store/store.h"
+#include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/domain.h"
 #include "runtime/fiber/fiber.h"
+#include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
 namespace {
+
+constexpr Duration kEtcdStartPollInterval = milliseconds(50);
+/// The member may be cut off from a healthy cluster, and a client that tries again may reach another one.
+constexpr Duration kEtcdStartPatience = minutes(1);
 
 Status EtcdTimedOut() {
   return EtcdError(StatusCode::kUnavailable, "request timed out");
@@ -31,6 +38,10 @@ Result<etcdcallpb::Reply> ParseEtcdReply(ByteView bytes) {
 
 Status EtcdNoLeader() {
   return EtcdError(StatusCode::kUnavailable, "no leader");
+}
+
+Status EtcdStopped() {
+  return EtcdError(StatusCode::kUnavailable, "server stopped");
 }
 
 void FinishEtcdCall(GrpcServerCall& call, const Status& error) {
@@ -62,7 +73,36 @@ Result<etcdcallpb::Reply> ReadEtcdLocally(const etcdcallpb::Call& call, const Et
 }
 
 EtcdMember::EtcdMember(const Parts& parts)
-    : parts_(parts), sender_(parts.runtime.random.Split("etcd sender").Split(parts.self.value()).NextU64()) {}
+    : parts_(parts), sender_(parts.runtime.random.Split("etcd sender").Split(parts.self.value()).NextU64()) {
+  watching_start_ = parts.runtime.domain.Spawn("etcd start", [this] {
+    while (IsStarting()) parts_.runtime.scheduler.SleepFor(kEtcdStartPollInterval);
+    started_.NotifyAll();
+  });
+}
+
+bool EtcdMember::IsStarting() {
+  has_started_ = has_started_ || peer() == nullptr || KnowsLeader();
+  return !has_started_;
+}
+
+Status EtcdMember::AwaitFirstLeader(const GrpcServerCall& client) {
+  if (!IsStarting()) return Status::Ok();
+  ORRERY_PROBE(parts_.runtime.probes, "server.etcd.first_leader_awaited");
+  Clock& clock = parts_.runtime.clock;
+  const Deadline deadline =
+      client.deadline().never() ? Deadline::After(clock.Now(), kEtcdStartPatience) : client.deadline();
+  // Nobody tells that the client has gone.
+  while (!started_.AwaitUntil(deadline.Earlier(Deadline::After(clock.Now(), seconds(1))),
+                              [this] { return is_stopped_ || !IsStarting(); })) {
+    if (client.gone() || deadline.PassedAt(clock.Now())) return EtcdTimedOut();
+  }
+  return is_stopped_ ? EtcdStopped() : Status::Ok();
+}
+
+void EtcdMember::Stop() {
+  is_stopped_ = true;
+  started_.NotifyAll();
+}
 
 Peer* EtcdMember::peer() const {
   Peer* found = parts_.store.Find(kPdRegion);

@@ -3,6 +3,8 @@
 #include "api/proto/etcdcallpb.pb.h"
 #include "api/protocol/grpc/grpc_methods.h"
 #include "runtime/base/ids.h"
+#include "runtime/fiber/mutex.h"
+#include "runtime/fiber/task.h"
 
 namespace orrery {
 
@@ -40,11 +42,20 @@ class EtcdMember {
   /// Sets all but the revision.
   void Sign(etcdserverpb::ResponseHeader& header) const;
 
+  /// etcd serves no client until it has joined a quorum, and its clients do not retry after "no leader". So this waits
+  /// until the member has known a leader once since its start, unless the process is no member. It fails with an error
+  /// that clients do retry after at the client's deadline, after a minute if there is none, or after Stop. Suspends.
+  Status AwaitFirstLeader(const GrpcServerCall& client);
+  /// Ends those waits.
+  void Stop();
+
   /// Has the leader execute the call. A read is repeated until `deadline`, a write only while it certainly was not
   /// sent. Errors are in etcd's words; after kUnavailable a write may have taken effect. Suspends.
   Result<etcdcallpb::Reply> Execute(etcdcallpb::Call& call, Deadline deadline);
 
  private:
+  /// Whether this is a member that has not known a leader yet.
+  bool IsStarting();
   // These suspend.
   Result<etcdcallpb::Reply> Read(const etcdcallpb::Call& call, Deadline deadline);
   Result<etcdcallpb::Reply> Write(etcdcallpb::Call& call, Deadline deadline);
@@ -56,12 +67,17 @@ class EtcdMember {
   /// From the latest reply; invalid after a failure.
   StoreId leader_;
   Term term_;
+  bool has_started_ = false;
+  bool is_stopped_ = false;
+  Condition started_{"etcd start"};
+  Task watching_start_;
 };
 
 /// Answers a call that writes nothing from `state`, without a leader. Does not suspend.
 Result<etcdcallpb::Reply> ReadEtcdLocally(const etcdcallpb::Call& call, const EtcdState& state);
 
 Status EtcdNoLeader();
+Status EtcdStopped();
 /// With the code that etcd has for the error.
 void FinishEtcdCall(GrpcServerCall& call, const Status& error);
 

@@ -1,13 +1,10 @@
 #include "server/etcd/etcd_service.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <charconv>
 #include <utility>
 
 #include "api/pd/pd_admin_api.h"
-#include "api/protocol/http/health_pages.h"
 #include "client/pd_client.h"
 #include "pd/gc.h"
 #include "pd/state/pd_machine.h"
@@ -21,12 +18,6 @@ namespace {
 
 constexpr size_t kEtcdCallsMax = 2048;
 constexpr Duration kEtcdCallTimeout = seconds(7);
-constexpr Duration kEtcdHealthTimeout = seconds(2);
-/// Clients look at it to learn what they may ask. It is the first release whose progress notifications never overtake
-/// events, so some clients send no progress requests to earlier ones.
-constexpr char kLikeEtcd[] = "3.4.31";
-/// etcd's cluster version has no patch level.
-constexpr char kLikeEtcdCluster[] = "3.4.0";
 /// Where TiKV's clients look for the safe point of garbage collection. They may put a prefix of their own before it.
 constexpr ByteView kSavedSafePointKey = "/tidb/store/gcworker/saved_safe_point";
 /// Each TiDB server registers below it when it starts.
@@ -43,6 +34,7 @@ EtcdService::EtcdService(const EtcdMember::Parts& parts, const AccessControl* ac
     : member_(parts),
       access_(access),
       watches_(member_),
+      pages_(member_),
       fibers_{.group = {parts.runtime.domain, "etcd", kEtcdCallsMax}, .refusal = "etcdserver: too many requests"} {}
 
 template <class Request, class Response>
@@ -93,32 +85,9 @@ void EtcdService::AddMethods(GrpcMethods& methods) {
   watches_.AddMethods(methods);
 }
 
-bool EtcdService::HasPage(std::string_view path) {
-  return path == "/version" || path == "/health";
-}
-
-HttpResponse EtcdService::Page(const HttpRequest& request) {
-  ORRERY_ASSERT(HasPage(request.path));
-  if (const auto refusal = RefuseUnlessRead(request)) return *refusal;
-  if (request.path == "/version") {
-    return {.content_type = "application/json",
-            .body = fmt::format(R"({{"etcdserver":"{}","etcdcluster":"{}"}})", kLikeEtcd, kLikeEtcdCluster)};
-  }
-  const bool is_healthy = IsHealthy();
-  return {.status = is_healthy ? 200 : 503,
-          .content_type = "application/json",
-          .body = fmt::format(R"({{"health":"{}"}})", is_healthy)};
-}
-
-/// Whether a linearizable read succeeds through this member.
-bool EtcdService::IsHealthy() {
-  const Deadline deadline = Deadline::After(member_.parts().runtime.clock.Now(), kEtcdHealthTimeout);
-  if (!member_.KnowsLeader()) return false;
-  const MutexLock lock(checking_health_);
-  etcdcallpb::Call call;
-  call.mutable_range()->set_key("health");
-  call.mutable_range()->set_count_only(true);
-  return !deadline.PassedAt(member_.parts().runtime.clock.Now()) && member_.Execute(call, deadline).ok();
+void EtcdService::Stop() {
+  member_.Stop();
+  watches_.Stop();
 }
 
 /// In etcd, an alarm makes the cluster refuse writes until somebody disarms it. There is no such state here: a limit
@@ -136,6 +105,8 @@ bool EtcdService::AnswerAlarm(GrpcServerCall& client, const etcdserverpb::AlarmR
 }
 
 Result<etcdcallpb::Reply> EtcdService::Execute(const GrpcServerCall& client, etcdcallpb::Call& call) {
+  if (client.requires_leader() || !call.range().serializable())
+    ORRERY_RETURN_IF_ERROR(member_.AwaitFirstLeader(client));
   if (client.requires_leader() && !member_.KnowsLeader()) return EtcdNoLeader();
   // Any user may call Range, because every client of TiKV reads the safe point. Only administrators see other keys.
   const bool is_limited = access_ != nullptr && access_->LimitsOf(client.caller()) != nullptr;

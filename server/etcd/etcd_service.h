@@ -1,11 +1,9 @@
 #pragma once
 
-#include <string_view>
 #include <vector>
 
-#include "api/protocol/http/http_message.h"
-#include "runtime/fiber/mutex.h"
 #include "server/etcd/etcd_member.h"
+#include "server/etcd/etcd_pages.h"
 #include "server/etcd/etcd_watch_service.h"
 #include "server/tikv/serve_in_order.h"
 
@@ -14,7 +12,7 @@ namespace orrery {
 class AccessControl;
 
 /// Serves etcd's KV, Lease, Watch and Maintenance services and its HTTP pages (docs/use/etcd.md). Every member of PD
-/// serves them at each of its addresses. Owned by the node. Of the public functions, only Page suspends.
+/// serves them at each of its addresses. Owned by the node. No public function suspends.
 class EtcdService {
  public:
   /// `access` is null where access control is off; else it outlives the service.
@@ -22,12 +20,9 @@ class EtcdService {
 
   /// It outlives the calls of `methods`.
   void AddMethods(GrpcMethods& methods);
-  /// Whether `path` is /version or /health.
-  static bool HasPage(std::string_view path);
-  /// /health waits up to two seconds for the leader. Requires: HasPage.
-  HttpResponse Page(const HttpRequest& request);
-  /// Ends the watches.
-  void Stop() { watches_.Stop(); }
+  EtcdPages& pages() { return pages_; }
+  /// Ends the watches, and the calls that wait for the first leader.
+  void Stop();
 
  private:
   /// Adds a method whose request and response are the given fields of etcdcallpb's messages.
@@ -42,14 +37,12 @@ class EtcdService {
   Result<etcdcallpb::Reply> Execute(const GrpcServerCall& client, etcdcallpb::Call& call);
   bool Renew(GrpcServerCall& client, const std::vector<etcdserverpb::LeaseKeepAliveRequest>& requests);
   Status LeaveCollectionToTidb(Deadline deadline) const;
-  bool IsHealthy();
 
   EtcdMember member_;
   const AccessControl* access_;
   EtcdWatchService watches_;
+  EtcdPages pages_;
   CallFibers fibers_;
-  /// Anybody may ask for /health, so such requests take at most one place in the leader's queue at a time.
-  Mutex checking_health_;
 };
 
 }  // namespace orrery

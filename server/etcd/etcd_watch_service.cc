@@ -28,10 +28,6 @@ constexpr Duration kEtcdProgressInterval = minutes(10);
 constexpr Duration kEtcdLeaderlessMax = seconds(3);
 constexpr Duration kEtcdWatchPollInterval = seconds(1);
 
-Status EtcdStopped() {
-  return EtcdError(StatusCode::kUnavailable, "server stopped");
-}
-
 }  // namespace
 
 class EtcdWatchService::Stream final : public GrpcHandler {
@@ -49,7 +45,6 @@ class EtcdWatchService::Stream final : public GrpcHandler {
     wake_.NotifyAll();
     if (std::exchange(is_begun_, true)) return;
     if (service_.is_stopped_) return FinishEtcdCall(call, EtcdStopped());
-    if (call.requires_leader() && !member_.KnowsLeader()) return FinishEtcdCall(call, EtcdNoLeader());
     const uint64_t number = ++service_.begun_;
     // The call keeps its handler alive.
     const auto serve = [this, number, held = call.shared_from_this()] {
@@ -110,6 +105,8 @@ class EtcdWatchService::Stream final : public GrpcHandler {
 
   /// Suspends.
   Status Serve(GrpcServerCall& call, uint64_t number) {
+    ORRERY_RETURN_IF_ERROR(member_.AwaitFirstLeader(call));
+    if (call.requires_leader() && !member_.KnowsLeader()) return EtcdNoLeader();
     // Legal: clients cannot choose the interval.
     const Duration interval =
         runtime_.probes.Buggify("server.etcd.frequent_progress", 0.5) ? Duration() : kEtcdProgressInterval;

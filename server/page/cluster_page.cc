@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "api/keys/keys.h"
+#include "api/protocol/http/health_pages.h"
 #include "client/caller.h"
 #include "runtime/base/hex.h"
 #include "runtime/base/parse_digits.h"
@@ -46,16 +47,6 @@ std::optional<HttpResponse> PageFile(std::string_view path) {
 
 HttpResponse JsonResponse(Bytes body) {
   return {.content_type = "application/json", .body = std::move(body)};
-}
-
-/// nullopt if the query lacks it.
-std::optional<std::string_view> QueryValue(std::string_view query, std::string_view name) {
-  while (!query.empty()) {
-    const std::string_view pair = query.substr(0, query.find('&'));
-    if (pair.starts_with(name) && pair.substr(name.size()).starts_with('=')) return pair.substr(name.size() + 1);
-    query.remove_prefix(std::min(query.size(), pair.size() + 1));
-  }
-  return std::nullopt;
 }
 
 Result<DataKey> ParseKeyQuery(std::string_view query) {

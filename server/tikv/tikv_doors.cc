@@ -114,7 +114,7 @@ Status TikvDoors::Open() {
     options.connection.limits.message_bytes_max = kPdMessageBytesMax;
     options.http = [this, &service = *pd.service](const HttpRequest& request) {
       return GuardPage(parts_.access, request, [&] {
-        return EtcdService::HasPage(request.path) ? etcd_->Page(request) : service.Page(request);
+        return EtcdPages::Has(request.path) ? etcd_->pages().Answer(request) : service.Page(request);
       });
     };
     ORRERY_RETURN_IF_ERROR(OpenDoor(name, pd.methods, std::move(options)));

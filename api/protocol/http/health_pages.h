@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -22,6 +23,16 @@ inline HttpResponse HealthResponse(std::string_view problem) {
 /// The response to /metrics, with `text` in the Prometheus text format.
 inline HttpResponse MetricsResponse(std::string text) {
   return HttpResponse{.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = std::move(text)};
+}
+
+/// The value of the parameter `name` in HttpRequest::query, not decoded. Nullopt if the query lacks it.
+inline std::optional<std::string_view> QueryValue(std::string_view query, std::string_view name) {
+  while (!query.empty()) {
+    const std::string_view pair = query.substr(0, query.find('&'));
+    if (pair.starts_with(name) && pair.substr(name.size()).starts_with('=')) return pair.substr(name.size() + 1);
+    query.remove_prefix(std::min(query.size(), pair.size() + 1));
+  }
+  return std::nullopt;
 }
 
 /// Returns a 405 response unless the method is GET or HEAD, and nullopt if it is.

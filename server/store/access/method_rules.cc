@@ -305,6 +305,8 @@ constexpr PathRuleRow kGrpcRules[] = {
 constexpr PathRuleRow kPageRules[] = {
     {"/health", kForAnybody},
     {"/ready", kForAnybody},
+    {"/livez", kForAnybody},
+    {"/readyz", kForAnybody},
     {"/caught-up", kForAnybody},
     {"/", kForUsers},
     {"/status", kForUsers},

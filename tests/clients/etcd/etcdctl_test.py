@@ -157,7 +157,26 @@ class Etcdctl(unittest.TestCase):
         self.assertEqual(ended.exception.details(), "etcdserver: no leader")
         self.assertEqual(client.call("Range", key=b"k", serializable=True).kvs[0].value, b"v")
         self.assertEqual(client.call("Range", key=b"k"), ("UNAVAILABLE", "etcdserver: request timed out"))
-        self.assertEqual([page(client, path)[0] for path in ("/health", "/version")], [503, 200])
+        self.assertEqual([page(client, path)[0] for path in ("/health", "/readyz")], [503, 503])
+        for path in ("/version", "/livez", "/health?serializable=true", "/readyz?exclude=linearizable_read"):
+            self.assertEqual(page(client, path)[0], 200, path)
+
+    def test_calls_wait_for_the_first_leader_after_a_restart(self):
+        self.ctl("put", "k", "v")
+        client = self.cluster.clients[1]
+        self.assertEqual(page(client, "/readyz?verbose"), (200, "[+]serializable_read ok\n[+]linearizable_read ok\nok\n"))
+        for store in (1, 2, 3):
+            self.cluster.stop(store, kill=True)
+        self.cluster.start(1)
+        wait_for("the member serves", PATIENCE_SECONDS,
+                 lambda: not isinstance(client.call("Range", key=b"k", serializable=True), tuple))
+        requests, responses = client.watch(metadata=[("hasleader", "true")])
+        self.addCleanup(requests.put, None)
+        requests.put(pb.WatchRequest(create_request={"key": b"k", "start_revision": 1}))
+        self.assertEqual([page(client, path)[0] for path in ("/livez", "/readyz")], [200, 503])
+        self.cluster.start(2)
+        self.assertTrue(next(responses).created)
+        self.assertEqual(next(responses).events[0].kv.value, b"v")
 
 
 if __name__ == "__main__":
