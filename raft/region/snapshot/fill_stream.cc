@@ -8,6 +8,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/future.h"
+#include "runtime/fiber/retry.h"
 #include "runtime/runtime.h"
 
 namespace orrery {
@@ -70,14 +71,17 @@ Status FillStream::AwaitMembers() {
   const Deadline deadline = Deadline::After(runtime.clock.Now(), options.tick * options.raft.election_ticks);
   ORRERY_ASSIGN_OR_RETURN(const Peer* peer, Leader());
   const LogIndex committed = peer->raft().log().commit();
-  const auto follows = [&](const raft::Progress& member) {
-    return member.peer == self_ || (member.match >= committed && peer->IsInTouch(member));
+  const auto all_follow = [&] {
+    const Result<Peer*> leader = Leader();
+    if (!leader.ok()) return true;
+    return std::ranges::all_of((*leader)->raft().progress(), [&](const raft::Progress& member) {
+      return member.peer == self_ || (member.match >= committed && (*leader)->IsInTouch(member));
+    });
   };
-  while (!std::ranges::all_of(peer->raft().progress(), follows)) {
-    if (deadline.PassedAt(runtime.clock.Now())) return {StatusCode::kConflict, "a member does not follow the log"};
-    runtime.scheduler.SleepFor(kFollowersCheckedEvery);
-    ORRERY_ASSIGN_OR_RETURN(peer, Leader());
+  if (!PollUntil(runtime, kFollowersCheckedEvery, deadline, all_follow)) {
+    return {StatusCode::kConflict, "a member does not follow the log"};
   }
+  ORRERY_RETURN_IF_ERROR(Leader().status());
   return status_;
 }
 
