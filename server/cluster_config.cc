@@ -65,6 +65,16 @@ Status CheckHostPort(TableReader& reader, std::string_view key, const std::strin
   return reader.Error(key, "\"" + address + "\": the port must be a number from 1 to 65535");
 }
 
+/// "host:port" or a port. Empty if the key is not there.
+Result<std::string> ReadRedisClusterAddress(TableReader& reader) {
+  constexpr std::string_view kKey = "cluster_address";
+  if (!reader.Has(kKey)) return std::string();
+  if (reader.NodeOf(kKey).is_integer()) return std::to_string(reader.Number<uint32_t>(kKey, 1, 1, 65535));
+  std::string address = reader.Text(kKey, "");
+  ORRERY_RETURN_IF_ERROR(CheckHostPort(reader, kKey, address));
+  return address;
+}
+
 /// A process may hold the placement driver beside its store, or instead of it. Returns whether it holds the driver.
 bool ReadRoles(TableReader& reader, ClusterStore& store) {
   if (!reader.Has("roles")) return false;
@@ -266,6 +276,7 @@ class Parser {
     config_.redis_simple_layout = reader.Flag("simple_layout", false);
     config_.redis_standalone = reader.Flag("standalone", false);
     config_.redis_spread_slots = reader.Flag("spread_slots", false);
+    ORRERY_ASSIGN_OR_RETURN(config_.redis_cluster_address, ReadRedisClusterAddress(reader));
     ReadNonEmpty(reader, "password_file", config_.redis_password_file);
     return reader.Finish();
   }
@@ -293,6 +304,7 @@ class Parser {
     reader.Ignore("shard_ids");
     reader.Ignore("listen_address");
     reader.Ignore("status_address");
+    reader.Ignore("redis");
     for (const auto& [key, door] : kDoorKeys) reader.Ignore(key);
     ORRERY_RETURN_IF_ERROR(reader.Finish());
     if (!store.id.valid()) return reader.Error("id", "is missing");
@@ -375,6 +387,23 @@ class Parser {
       ORRERY_ASSIGN_OR_RETURN(std::string address, Address(reader, key, store));
       if (!address.empty()) store.doors[door] = std::move(address);
     }
+    return OwnRedisClusterAddress(reader, store);
+  }
+
+  Status OwnRedisClusterAddress(TableReader& reader, ClusterStore& store) const {
+    const toml::table* table = reader.Table("redis", "a table with the key cluster_address");
+    if (table == nullptr || !reader.status().ok()) return reader.status();
+    TableReader redis(*table, file_, "store.redis.");
+    ORRERY_ASSIGN_OR_RETURN(const std::string setting, ReadRedisClusterAddress(redis));
+    ORRERY_RETURN_IF_ERROR(redis.Finish());
+    if (setting.empty()) return Status::Ok();
+    if (!store.doors.contains(kRedisDoor)) return redis.Error("cluster_address", "needs a redis_address beside it");
+    std::string address = RedisClusterAddressOf(setting, store.doors.at(kRedisDoor));
+    const auto uses = [&address](const ClusterStore& other) { return UsesAddress(other, address); };
+    if (uses(store) || std::ranges::any_of(config_.stores, uses)) {
+      return redis.Error("cluster_address", address + " is listed twice");
+    }
+    store.doors[kRedisClusterDoor] = std::move(address);
     return Status::Ok();
   }
 
@@ -409,7 +438,7 @@ class Parser {
                         "needs a store with the role \"pd\": the placement driver keeps the users");
     }
     const auto serves_grpc = [](const ClusterStore& store) {
-      return store.doors.size() > store.doors.count(kRedisDoor);
+      return !std::ranges::all_of(store.doors, [](const auto& door) { return IsRedisDoor(door.first); });
     };
     if (config_.tls.has_ca() || std::ranges::none_of(config_.stores, serves_grpc)) return Status::Ok();
     return root.Error(node, "auth.required", "needs tls.ca where TiKV clients are served: certificates identify them");

@@ -161,6 +161,22 @@ TEST_CASE("Cluster configuration: a door for Redis' clients") {
   CHECK(ErrorOf(text + "[redis]\npassword_file = \"\"\n") == "cluster.toml:7: redis.password_file: is empty");
 }
 
+TEST_CASE("Cluster configuration: the address for Redis Cluster clients") {
+  const std::string store = "cluster_id = 7\n[[store]]\nid = 1\naddress = \"a:1\"\n";
+  const std::string text = store + "redis_address = \"b:6379\"\n";
+  const auto door_of = [&](const std::string& value) {
+    return ParseClusterConfig(text + "redis.cluster_address = " + value, "c")->stores[0].doors.at(kRedisClusterDoor);
+  };
+  CHECK(door_of("7379") == "b:7379");
+  CHECK(door_of("'[::]:7'") == "[::]:7");
+  CHECK(ParseClusterConfig(text + "[redis]\ncluster_address = 7379", "c")->redis_cluster_address == "7379");
+  CHECK(ErrorOf(text + "redis.cluster_address = 6379").ends_with("b:6379 is listed twice"));
+  CHECK(ErrorOf(text + "redis.cluster_address = 'b'").ends_with("is not host:port"));
+  CHECK(ErrorOf(text + "redis.spread_slots = true").ends_with("store.redis.spread_slots: unknown key"));
+  CHECK(ErrorOf(store + "redis.cluster_address = 7379").ends_with("needs a redis_address beside it"));
+  CHECK_FALSE(ParseClusterConfig(text + "[redis]\ncluster_address = 65536", "c").ok());
+}
+
 TEST_CASE("Cluster configuration: shards are stores with the next ports, one Redis port and one memory limit") {
   const std::string store =
       "cluster_id = 7\n[[store]]\nid = 2\naddress = \"a:10\"\ndata_dir = \"d\"\nroles = [\"store\", \"pd\"]\n"

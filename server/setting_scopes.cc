@@ -30,6 +30,7 @@ constexpr std::string_view kStoreScopeKeys[] = {"auth.public_metrics",
                                                 "name",
                                                 "placement.raw_split_keys",
                                                 "placement.split_keys",
+                                                "redis.cluster_address",
                                                 "tls.optional_at"};
 
 }  // namespace

@@ -33,7 +33,7 @@ Result<ClusterStore> ShardOf(const ClusterStore& first, uint32_t number) {
   shard.shard_of = first.id;
   shard.labels[kShardLabel] = std::to_string(number);
   if (!first.data_directory.empty()) shard.data_directory += fmt::format("/{}{}", kShardFolderPrefix, number);
-  std::erase_if(shard.doors, [](const auto& door) { return door.first != kRedisDoor && door.first != kTikvDoor; });
+  std::erase_if(shard.doors, [](const auto& door) { return !IsRedisDoor(door.first) && door.first != kTikvDoor; });
   for (std::string* address : {&shard.address, &shard.listen_address, &shard.status_address}) {
     ORRERY_RETURN_IF_ERROR(RaisePort(*address, number));
   }

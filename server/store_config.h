@@ -266,6 +266,8 @@ struct ClusterConfig {
   bool allows_plain = false;               ///< Stores that were created without encryption may start. [encryption]
   bool forbids_plain = false;              ///< The file spells out `allow_plain = false`.
   std::set<std::string, std::less<>> stated_settings = {};  ///< As in StoreDeclaration.
+  /// "host:port" or a port, for a store that has no such key in its [[store]]. Empty: none. [redis]
+  std::string redis_cluster_address = {};
 
   /// nullptr if there is none.
   const ClusterStore* Find(StoreId id) const;

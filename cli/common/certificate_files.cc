@@ -143,7 +143,7 @@ TlsOptions ClientTlsOptions(const StoreConfig& config) {
   if (tls.ca.empty() && !files.directory.empty()) tls.ca = FindCa(files.directory);
   for (const auto& [protocol, address] : config.doors) {
     tls.addresses.insert(address);
-    if (protocol == kRedisDoor && files.optional_at_redis) tls.optional_at.insert(address);
+    if (IsRedisDoor(protocol) && files.optional_at_redis) tls.optional_at.insert(address);
   }
   if (files.status && !config.status_address.empty()) {
     tls.addresses.insert(config.status_address);

@@ -7,6 +7,7 @@
 #include "cli/common/input_file.h"
 #include "runtime/real/address.h"
 #include "runtime/real/real_disk.h"
+#include "server/redis/cluster/door_name.h"
 #include "server/store/addresses/reachable.h"
 #include "storage/store_ident.h"
 
@@ -69,7 +70,7 @@ Result<std::string> ChooseAddress(const ClusterConfig& cluster, const StoreConfi
     // Other errors concern the host, and are reported when the store listens at its own address.
     if (!assigned.contains(port) && BindAndListen(io, address).code() != StatusCode::kAlreadyExists) return address;
   }
-  return Status(StatusCode::kAlreadyExists, "found no free port: specify --" + service + "-address");
+  return Status(StatusCode::kAlreadyExists, "found no free port: specify " + OptionOfDoor(service));
 }
 
 /// Empty if there is none.

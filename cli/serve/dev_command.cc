@@ -20,6 +20,7 @@
 #include "cli/serve/dev_security.h"
 #include "cli/serve/spawn_self.h"
 #include "runtime/base/status.h"
+#include "runtime/real/address.h"
 #include "runtime/real/os_encryption.h"
 #include "runtime/real/real_disk.h"
 #include "server/redis/cluster/door_name.h"
@@ -45,6 +46,9 @@ struct DevArguments {
 /// From the first store's port to the first one for TiKV's clients.
 constexpr uint16_t kTikvPortOffset = 100;
 constexpr uint16_t kRedisPortOffset = 200;
+/// The ports for Redis Cluster clients stay below those that Linux gives to outgoing connections.
+constexpr uint32_t kRedisClusterPortsBegin = 26'000;
+constexpr uint32_t kRedisClusterPorts = 6000;
 constexpr auto kStopPatience = std::chrono::seconds(10);
 constexpr auto kRestartPause = std::chrono::seconds(1);
 constexpr int kInitSeconds = 60;
@@ -144,10 +148,25 @@ class DevCluster {
     return config ? Status::Ok() : Status(StatusCode::kIoError, "cannot write " + ConfigPath());
   }
 
+  /// Whether `port` may be one of the stores' other ports. Each kind has at most four for each store.
+  bool IsAssigned(uint32_t port, uint32_t first_redis) const {
+    const uint32_t first_tikv = arguments_.tikv_port.value_or(static_cast<uint16_t>(arguments_.port + kTikvPortOffset));
+    const auto covers = [&](uint32_t first) { return port >= first && port < first + 4 * arguments_.stores; };
+    return covers(arguments_.port) || covers(first_redis) || covers(first_tikv);
+  }
+
   void WriteRedisDoor(std::ostream& config, uint32_t id) const {
     const uint32_t first = arguments_.redis_port.value_or(static_cast<uint16_t>(arguments_.port + kRedisPortOffset));
     if (first == 0 || arguments_.pds == 0) return;
     config << "redis_address = \"127.0.0.1:" << first + id - 1 << "\"\n";
+    // Clients find this port by themselves. It lies far from the others, whose neighbours people may have plans for.
+    boost::asio::io_context io;
+    uint32_t port = kRedisClusterPortsBegin + (first + id - 1) % kRedisClusterPorts;
+    while (BindAndListen(io, "127.0.0.1:" + std::to_string(port)).code() == StatusCode::kAlreadyExists ||
+           IsAssigned(port, first)) {
+      port += arguments_.stores;
+    }
+    config << "redis.cluster_address = " << port << "\n";
   }
 
   /// The placement driver's addresses first: they are what people type.

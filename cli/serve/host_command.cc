@@ -154,10 +154,12 @@ class HostSupervisor {
 
 /// Shards listen in a way that lets the shards of any other cluster join them, and take half of their clients.
 Status CheckSharedPortIsFree(const ClusterStore& store) {
-  if (store.shards == 1 || !store.doors.contains(kRedisDoor)) return Status::Ok();
   boost::asio::io_context io;
-  const Status bound = BindAndListen(io, store.doors.at(kRedisDoor)).status();
-  return bound.code() == StatusCode::kAlreadyExists ? bound : Status::Ok();
+  for (const auto& [door, address] : store.doors) {
+    if (store.shards == 1 || !IsRedisDoor(door)) continue;
+    if (Status bound = BindAndListen(io, address).status(); bound.code() == StatusCode::kAlreadyExists) return bound;
+  }
+  return Status::Ok();
 }
 
 Result<std::vector<ClusterStore>> StoresOfHost(const HostArguments& arguments) {

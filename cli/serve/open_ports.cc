@@ -36,9 +36,9 @@ void WarnOfOpenPorts(Log& log, const StoreConfig& config, const RealOptions& opt
   }
   const bool asks_for_certificates = config.tls.wanted() && config.tls.has_ca();
   for (const auto& [protocol, address] : config.doors) {
-    const bool is_redis = protocol == kRedisDoor;
+    const bool is_redis = IsRedisDoor(protocol);
     if (asks_for_certificates || (is_redis && !config.redis_password.empty())) continue;
-    std::string key = protocol + "_address";
+    std::string key = protocol == kRedisClusterDoor ? OptionOfDoor(protocol) : protocol + "_address";
     std::replace(key.begin(), key.end(), '-', '_');
     check(key, address,
           is_redis ? "can read and change all Redis data; see tls.ca or redis.password_file"

@@ -55,6 +55,15 @@ LogLevel LevelOf(const std::string& name) {
   return name == "error" ? LogLevel::kError : LogLevel::kInfo;
 }
 
+/// Must follow every change of the Redis address, on which it depends.
+void CompleteRedisClusterDoor(const ClusterConfig& cluster, Doors& doors) {
+  if (!doors.contains(kRedisDoor)) {
+    doors.erase(kRedisClusterDoor);
+  } else if (!cluster.redis_cluster_address.empty()) {
+    doors.try_emplace(kRedisClusterDoor, RedisClusterAddressOf(cluster.redis_cluster_address, doors.at(kRedisDoor)));
+  }
+}
+
 /// The store's own configuration; a store that is not in the file may still join with --address.
 Result<StoreConfig> ConfigOf(ClusterConfig cluster, const StoreArguments& arguments) {
   const StoreId id(arguments.id);
@@ -80,6 +89,7 @@ Result<StoreConfig> ConfigOf(ClusterConfig cluster, const StoreArguments& argume
     if (!address.empty()) config.doors[protocol] = address;
     if (address == kNoAddress) config.doors.erase(protocol);
   }
+  CompleteRedisClusterDoor(cluster, config.doors);
   config.listed_doors[id] = config.doors;
   for (const std::string& label : arguments.labels) {
     const size_t equals = label.find('=');
@@ -145,10 +155,6 @@ Result<RealOptions> ProcessOptions(const ClusterConfig& cluster, const StoreConf
                                                     arguments.config_path);
   }
   for (const ClusterStore& store : cluster.stores) options.addresses[NodeIdOf(store.id)] = store.address;
-  if (const ClusterStore* store = cluster.Find(config.store);
-      store != nullptr && store->shards > 1 && config.doors.contains(kRedisDoor)) {
-    options.shared_address = config.doors.at(kRedisDoor);
-  }
   // The placement driver keeps the process that registers last, so Raft must not count the other's acknowledgements.
   options.network.prefer_successor = !cluster.placement.members.empty();
   options.cluster_tls = TlsOptionsOf(cluster.cluster_tls, {.store = config.store});
@@ -171,7 +177,7 @@ void ListenApart(const std::string& listen_address, const StoreConfig& config, c
   };
   for (const auto& [protocol, address] : config.doors) {
     const bool is_announced = !arguments.client_host.empty() && address.starts_with(arguments.client_host + ":");
-    if (protocol != kRedisDoor || is_advertised(address) || is_announced) listen_here(address);
+    if (!IsRedisDoor(protocol) || is_advertised(address) || is_announced) listen_here(address);
   }
   if (is_advertised(config.status_address)) listen_here(config.status_address);
 }
@@ -191,7 +197,9 @@ Result<bool> DeriveAddresses(const ClusterConfig& cluster, const StoreArguments&
     config.doors[kTikvDoor] = std::move(address);
   }
   if (cluster.Find(config.store) == nullptr && config.stores_data) {
+    if (!cluster.redis_cluster_address.empty()) closed.insert(kRedisClusterDoor);
     ORRERY_RETURN_IF_ERROR(DeriveOtherAddresses(cluster, closed, config));
+    CompleteRedisClusterDoor(cluster, config.doors);
   }
   return lacks_tikv_address;
 }
@@ -261,6 +269,11 @@ Status RunStoreOnce(const StoreSettings& settings, StartSequence& sequence) {
   ORRERY_ASSIGN_OR_RETURN(const bool lacks_tikv_address,
                           DeriveAddresses(cluster, arguments, options.data_directory, config));
   if (!listen_address.empty()) ListenApart(listen_address, config, arguments, options);
+  if (const ClusterStore* listed = cluster.Find(config.store); listed != nullptr && listed->shards > 1) {
+    for (const auto& [door, address] : config.doors) {
+      if (IsRedisDoor(door)) options.shared_addresses.insert(address);
+    }
+  }
   options.tls = ClientTlsOptions(config);
   // The memory limit sizes the network's pool, and measuring the disk needs the directory.
   ORRERY_RETURN_IF_ERROR(DirectoryLock::Take(options.data_directory).status());
@@ -338,9 +351,9 @@ Status CheckDoorsAreFree(const StoreConfig& config, const RealOptions& options) 
     const Status is_free =
         BindAndListen(io, instead == options.listen_instead.end() ? address : instead->second).status();
     if (is_free.ok()) continue;
-    return {
-        is_free.code(), is_free.reason(),
-        fmt::format("{0}: free that port, or give --{1}-address another address or none", is_free.message(), protocol)};
+    return {is_free.code(), is_free.reason(),
+            fmt::format("{}: free that port, or give {} another address{}", is_free.message(), OptionOfDoor(protocol),
+                        protocol == kRedisClusterDoor ? "" : " or none")};
   }
   return Status::Ok();
 }

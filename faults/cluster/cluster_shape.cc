@@ -89,6 +89,7 @@ StoreConfig ConfigOf(const ClusterShape& shape, const ClusterSite& site, StoreId
     config.placement.split_bytes = kSplitBytes;
     config.redis_password = kSimulatedRedisPassword;
     config.redis_redeliver_prefixes = {std::string(RedeliveryOperations::kRedeliveredPrefix)};
+    if (shape.redis) config.doors[kRedisClusterDoor] = HostNameOf(machine) + ":7379";
     config.redis_spread_slots = shape.options_seed % 2 == 1;
   } else {
     config.doors = shape.public_addresses.at(machine);

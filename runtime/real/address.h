@@ -29,7 +29,7 @@ std::string ToString(const boost::asio::ip::tcp::endpoint& endpoint);
 
 /// Binds and listens, non-blocking. kAlreadyExists: "listen on 127.0.0.1:80: Address already in use". kUnavailable:
 /// the address is not this machine's, or not yet. kInvalidArgument: it needs privileges. kIoError. `is_shared`: as
-/// RealOptions::shared_address. The host [::] stands for all interfaces of both families, or of IPv4 if the kernel
+/// RealOptions::shared_addresses. The host [::] stands for all interfaces of both families, or of IPv4 if the kernel
 /// lacks IPv6.
 Result<boost::asio::ip::tcp::acceptor> BindAndListen(boost::asio::io_context& io, std::string_view address,
                                                      bool is_shared = false);

@@ -105,8 +105,8 @@ struct RealOptions {
   /// Whoever listens for streams at a key listens at its value instead: for addresses that others reach through NAT.
   std::map<std::string, std::string, std::less<>> listen_instead;
   ClusterTlsOptions cluster_tls = {};
-  /// Other processes of the same user may listen for streams at this address too, and share its connections.
-  std::string shared_address = {};
+  /// Other processes of the same user may listen for streams at these addresses too, and share their connections.
+  std::set<std::string, std::less<>> shared_addresses = {};
   encryption::Options encryption = {};  ///< Of the data directory.
   /// Of the files of RocksDB, for tests; may be null.
   FileFaults file_faults = nullptr;

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <map>
+#include <set>
 #include <string>
 
 #include "runtime/stream.h"
@@ -13,14 +14,14 @@ namespace orrery {
 class RealStreamTransport final : public StreamTransport {
  public:
   /// Once `ended` is true every call fails with kClosed. Both outlive the streams.
-  /// `listen_instead`, `shared_address`: as in RealOptions.
+  /// `listen_instead`, `shared_addresses`: as in RealOptions.
   RealStreamTransport(boost::asio::io_context& io, const std::atomic<bool>& ended,
                       std::map<std::string, std::string, std::less<>> listen_instead = {},
-                      std::string shared_address = {})
+                      std::set<std::string, std::less<>> shared_addresses = {})
       : io_(io),
         ended_(ended),
         listen_instead_(std::move(listen_instead)),
-        shared_address_(std::move(shared_address)) {}
+        shared_addresses_(std::move(shared_addresses)) {}
 
   Result<std::unique_ptr<StreamListener>> Listen(std::string_view address) override;
   /// A host that is a name is looked up first, without blocking the loop.
@@ -30,7 +31,7 @@ class RealStreamTransport final : public StreamTransport {
   boost::asio::io_context& io_;
   const std::atomic<bool>& ended_;
   std::map<std::string, std::string, std::less<>> listen_instead_;
-  std::string shared_address_;
+  std::set<std::string, std::less<>> shared_addresses_;
 };
 
 }  // namespace orrery

@@ -26,15 +26,16 @@ void AddClientProblems(const std::string& kind, const AddressesOfKind& addresses
   if (addresses.failing.empty()) return;
   if (addresses.any_works) {
     for (const auto& [store, checked] : addresses.failing) {
-      problems.push_back({Severity::kWarning, "client_address_unreachable",
-                          fmt::format("other stores cannot connect to the {} address of store {}, {}", kind,
-                                      store.value(), FailureText(*checked)),
-                          fmt::format("clients are sent there: correct its --{}-address, or open that port", kind)});
+      problems.push_back(
+          {Severity::kWarning, "client_address_unreachable",
+           fmt::format("other stores cannot connect to the {} address of store {}, {}", kind, store.value(),
+                       FailureText(*checked)),
+           fmt::format("clients are sent there: correct its {}, or open that port", OptionOfDoor(kind))});
     }
     return;
   }
   // Every store serves all Redis keys, so a port for local clients on each machine is a complete setup.
-  if (kind == kRedisDoor) return;
+  if (IsRedisDoor(kind)) return;
   problems.push_back({Severity::kNotice, "client_address_unreachable",
                       fmt::format("stores cannot connect to each other's {} addresses, such as {}", kind,
                                   FailureText(*addresses.failing.begin()->second)),

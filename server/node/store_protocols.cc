@@ -112,6 +112,7 @@ Status StoreProtocols::ServeRedisClients() {
       .runtime = services_.stalls().guarded(),
       .storage = NewClusterRedisStorage(runtime_, client, pd, hint->members, &*redis_leaders_),
       .address = address->second,
+      .cluster_address = config_.doors.contains(kRedisClusterDoor) ? config_.doors.at(kRedisClusterDoor) : "",
       .password = config_.redis_password,
       .is_limited =
           [this](const Bytes& place) {

@@ -16,11 +16,11 @@ orrery_library(orrery_redis
     data/event_setting.cc data/events.cc
     data/gaps.cc data/glob.cc data/key_walk.cc data/layout.cc data/member_rows.cc data/memory_storage.cc
     data/publisher_order.cc data/rank_index.cc data/redis_transaction.cc data/row_sampler.cc data/dead_rows.cc
-    data/sweep_counts.cc data/turns.cc data/waits.cc
+    data/slots.cc data/sweep_counts.cc data/turns.cc data/waits.cc
     cluster/cluster_changes.cc
     cluster/cluster_storage.cc cluster/cluster_transaction.cc cluster/forward_message.cc cluster/forward_server.cc
     cluster/forwarder.cc cluster/push_follower.cc cluster/push_log.cc cluster/queries.cc cluster/relay.cc
-    cluster/relay_link.cc cluster/relay_message.cc cluster/roster.cc
+    cluster/relay_link.cc cluster/relay_message.cc cluster/roster.cc cluster/slot_map.cc commands/cluster_scopes.cc
     commands/admin/channel_commands.cc commands/admin/client_command.cc commands/admin/command_command.cc
     commands/admin/info_command.cc commands/admin/monitor.cc commands/admin/server_commands.cc
     commands/admin/session_commands.cc commands/admin/topology_commands.cc commands/arguments.cc
@@ -41,7 +41,7 @@ orrery_library(orrery_redis
     session/all_commands.cc session/batches.cc session/multi.cc session/redelivery.cc session/redis_node.cc
     session/service.cc session/session.cc session/authorization.cc session/subscriptions.cc session/sweeper.cc
     session/forwarded_work.cc session/forwarding.cc session/executor.cc
-    session/change_follower.cc session/session_tracking.cc
+    session/change_follower.cc session/cluster_session.cc session/session_tracking.cc
     commands/admin/acl_command.cc commands/admin/config_command.cc commands/admin/redaction.cc commands/object_commands.cc
     data/field_expiries.cc commands/collections/hash.cc commands/collections/field_expiry_commands.cc
     commands/geo/geo_commands.cc commands/geo/geo_search.cc commands/geo/geo_words.cc commands/geo/geometry.cc

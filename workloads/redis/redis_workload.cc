@@ -30,6 +30,7 @@ constexpr uint64_t kScoreMax = 1000;
 constexpr double kSequentialShare = 0.15;
 constexpr double kLargeValueShare = 0.12;
 constexpr double kChannelShare = 0.1;
+constexpr double kClusterViewShare = 0.03;
 constexpr double kCacheShare = 0.14;
 constexpr double kApplicationShare = 0.5;
 constexpr double kRedeliveryShare = 0.2;  ///< Of those.
@@ -99,6 +100,9 @@ Operation RedisWorkload::Draw(uint32_t client, Random random) const {
   if (Random channel = random.Split("channel"); !earlier_release_ && channel.Chance(kChannelShare)) {
     return {.kind = OperationKind::kResend, .detail = channel.Below(kApplicationSeeds)};
   }
+  if (Random view = random.Split("view"); !earlier_release_ && view.Chance(kClusterViewShare)) {
+    return {.kind = OperationKind::kLocate, .detail = view.Below(kApplicationSeeds)};
+  }
   if (role >= 3) return DrawAboutSeveralKeys(options().keys, random);
   if (Random cache = random.Split("cache"); !earlier_release_ && cache.Chance(kCacheShare)) {
     return {.kind = CacheOperations::kKind, .detail = cache.Below(kApplicationSeeds)};
@@ -149,6 +153,7 @@ void RedisWorkload::Run(WorkloadClient& client, const Operation& operation) {
     case OperationKind::kSwitch: end(SplitShelf(visitor, operation, deadline)); break;
     case OperationKind::kTransact: end(SendPipelines(visitor, operation, deadline)); break;
     case OperationKind::kSwap: end(DrawTickets(visitor, operation, deadline)); break;
+    case OperationKind::kLocate: end(ViewAsCluster(visitor, operation, false, deadline)); break;
     case GroupOperations::kKind: end(groups_.Run(AccessOf(visitor, operation, deadline), operation)); break;
     case ScriptOperations::kKind: end(scripts_.Run(AccessOf(visitor, operation, deadline), operation)); break;
     case SequentialOperations::kKind: end(sequential_.Run(AccessOf(visitor, operation, deadline), operation)); break;
@@ -224,6 +229,24 @@ Status RedisWorkload::Broadcast(const WorkloadClient& client, uint64_t attempt, 
   }
   ORRERY_RETURN_IF_ERROR(CheckBroadcast(publishers, subscribers, Key("broadcast", attempt), deadline));
   return CheckWakeups(client.runtime, publishers, subscribers, Key("wakeup", attempt), deadline);
+}
+
+/// Only simulated stores are known to have cluster addresses, and few other keys.
+Status RedisWorkload::ViewAsCluster(const WorkloadClient& client, const Operation& operation, bool is_final,
+                                    Deadline deadline) {
+  ORRERY_ASSIGN_OR_RETURN(RedisVisit seed, Visit(client, operation, deadline));
+  if (client.observer == nullptr) return seed.Ask({"PING"}, deadline).status();
+  const auto connect = [&](const std::string& address) -> Result<RedisVisit> {
+    const Deadline patience = deadline.Earlier(Deadline::After(client.runtime.clock.Now(), kConnectPatience));
+    Result<RedisVisit> visit = RedisVisit::Open(client.runtime, address, patience);
+    if (!visit.ok()) return Status(StatusCode::kTimeout, address + " is not available: " + visit.status().ToString());
+    visit->set_password(password_);
+    return visit;
+  };
+  if (is_final) return cluster_view_.CheckAllNodes(seed, connect, operation.ordinal, deadline);
+  ORRERY_RETURN_IF_ERROR(cluster_view_.CheckOneNode(seed, connect, operation.detail, deadline));
+  ORRERY_PROBE(client.runtime.probes, "redis.cluster_view.scanned");
+  return Status::Ok();
 }
 
 CommandOperations::Access RedisWorkload::AccessOf(const WorkloadClient& client, const Operation& operation,
@@ -393,6 +416,7 @@ Status RedisWorkload::Finish(WorkloadClient& client, Deadline deadline) {
     if (read.ok() && !earlier_release_) read = caches_.Finish(AccessOf(client, operation, patience), operation.ordinal);
     if (read.ok()) read = ReadAll(client, operation, patience);
     if (read.ok()) read = Broadcast(client, operation.ordinal, patience);
+    if (read.ok() && !earlier_release_) read = ViewAsCluster(client, operation, true, patience);
     read = read.Wrap("reading the final state of the Redis keys");
     Note(read);
     if (read.ok() || deadline.PassedAt(client.runtime.clock.Now())) return read;

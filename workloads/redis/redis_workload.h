@@ -9,6 +9,7 @@
 #include "api/protocol/resp/redis_visit.h"
 #include "workloads/recording_workload.h"
 #include "workloads/redis/invariants/board_law.h"
+#include "workloads/redis/invariants/cluster_view_check.h"
 #include "workloads/redis/invariants/lock_law.h"
 #include "workloads/redis/invariants/queue_law.h"
 #include "workloads/redis/invariants/shelf_law.h"
@@ -31,6 +32,7 @@ namespace orrery {
 ///   delete     LPOP, or BLPOP if `detail` is 1
 ///   put        ZADD GT raises the client's score on a board to `detail` (BoardLaw)
 ///   read-all   ZREVRANGE and ZCARD of a board together
+///   locate     SCAN at one node, as a cluster client (ClusterViewCheck)
 ///
 /// Between these, they work on a consumer group (GroupOperations), run scripts (ScriptOperations), take tasks
 /// from a list with redelivery (RedeliveryOperations), race each other (SequentialOperations), change large
@@ -83,6 +85,8 @@ class RedisWorkload final : public RecordingWorkload {
   Result<RedisVisit> Visit(const WorkloadClient& client, const Operation& operation, Deadline deadline) const;
   void WatchReplies(const WorkloadClient& client, RedisVisit& visit) const;
   Status Broadcast(const WorkloadClient& client, uint64_t attempt, Deadline deadline) const;
+  /// Checks one node, or with `is_final` all of them.
+  Status ViewAsCluster(const WorkloadClient& client, const Operation& operation, bool is_final, Deadline deadline);
   Result<RedisAnswer> AskOnce(const WorkloadClient& client, const Operation& operation, const std::vector<Bytes>& words,
                               Deadline deadline);
   /// `client` outlives the result.
@@ -123,6 +127,7 @@ class RedisWorkload final : public RecordingWorkload {
   RedeliveryOperations redelivery_{options().key_prefix};
   LargeValueOperations large_values_{options().key_prefix};
   CacheOperations caches_{options().key_prefix};
+  ClusterViewCheck cluster_view_{options().key_prefix + "view/"};
   LockLaw locks_;
   QueueLaw queues_;
   BoardLaw boards_;

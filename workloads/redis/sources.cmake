@@ -9,7 +9,7 @@ set(redis_workload_sources
   redis/operations/script_operations.cc redis/invariants/stream_invariant.cc redis/invariants/wakeup_check.cc
   redis/operations/payload_draws.cc redis/redis_user.cc redis/operations/restricted_operations.cc redis/watch_model.cc
   redis/operations/large_value_draws.cc redis/operations/large_value_operations.cc redis/invariants/read_order_check.cc
-  redis/invariants/expiry_check.cc redis/sequential_model.cc redis/operations/sequential_operations.cc)
+  redis/invariants/cluster_view_check.cc redis/invariants/expiry_check.cc redis/sequential_model.cc redis/operations/sequential_operations.cc)
 set(redis_workload_tests redis/command_table_test.cc redis/invariants/invariants_test.cc redis/invariants/laws_test.cc
   redis/invariants/expiry_check_test.cc redis/invariants/row_check_test.cc redis/sequential_model_test.cc)
 

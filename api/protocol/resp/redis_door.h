@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
@@ -20,7 +21,7 @@ struct RedisDoorOptions {
   RedisConnectionOptions connection;
 };
 
-/// Speaks Redis' protocol on one address, a fiber for each connection. Its memory is bounded whatever clients do. Owned
+/// Speaks Redis' protocol with a fiber for each connection. Its memory is bounded whatever clients do. Owned
 /// by the node.
 class RedisDoor {
  public:
@@ -32,29 +33,36 @@ class RedisDoor {
                                                  const RedisDoorOptions& options = {});
   ~RedisDoor();
 
+  /// Also listens at `address`, with other sessions. All addresses share the limits. Fails as Open does.
+  Status Listen(std::string_view address, MakeSession make_session);
+
   /// Takes in nobody new, and ends each connection behind its present command. False: some still had one by the
   /// deadline. Suspends.
   [[nodiscard]] bool Drain(Deadline deadline);
 
-  /// The address actually bound, "host:port".
+  /// The first address actually bound, "host:port".
   std::string address() const;
   size_t connections() const { return connections_.count(); }
 
  private:
-  RedisDoor(Runtime& runtime, std::unique_ptr<StreamListener> listener, MakeSession make_session,
-            const RedisDoorOptions& options);
-  void Accept();
+  struct Entrance {
+    std::unique_ptr<StreamListener> listener;
+    MakeSession make_session;
+    Task accepting = {};
+  };
+
+  RedisDoor(Runtime& runtime, const RedisDoorOptions& options);
+  void Accept(Entrance& entrance);
   void Refuse(Stream& stream, std::string_view why) const;
-  void Serve(uint64_t number, Stream& stream);
+  void Serve(uint64_t number, Stream& stream, const MakeSession& make_session);
 
   Runtime& runtime_;
-  MakeSession make_session_;
   RedisDoorOptions options_;
-  std::unique_ptr<StreamListener> listener_;
+  std::list<Entrance> entrances_;
+  uint64_t accepted_ = 0;
   std::map<uint64_t, RedisConnection*> serving_;
   RedisLoad load_;
   TaskGroup connections_;
-  Task accepting_;
 };
 
 }  // namespace orrery

@@ -46,6 +46,14 @@ class Chart(unittest.TestCase):
         self.assertNotIn("Job/db-init", rendered("--is-upgrade", values=f"{restoring},backup.follow=true"))
         self.assertNotIn("Job/db-init", rendered(values="init=false"))
 
+    def test_only_an_installation_or_a_setting_gives_redis_cluster_clients_their_port(self):
+        self.assertIn("--set=redis.cluster_address=7379", rendered()["StatefulSet/db"])
+        self.assertNotIn("cluster_address", rendered("--is-upgrade")["StatefulSet/db"])
+        chosen = rendered("--is-upgrade", values="settings.redis.cluster_address=7000,external.domain=db.example")
+        self.assertIn("--set=redis.cluster_address=7000", chosen["StatefulSet/db"])
+        self.assertIn("{name: redis-cluster, port: 7000}", chosen["Service/db-0"])
+        self.assertNotIn("cluster_address", chosen["ConfigMap/db-settings"])
+
     def test_scaling_changes_no_pod(self):
         three, five = (rendered(values=f"stores={count}")["StatefulSet/db"] for count in (3, 5))
         self.assertEqual(three.replace("replicas: 3", "replicas: 5"), five)

@@ -115,7 +115,7 @@ std::optional<Bytes> FindRedisCursor(const RedisStoreState& shared, uint64_t cur
   return std::nullopt;
 }
 
-std::set<Bytes> ListRedisSubscriptions(const RedisStoreState& shared, RedisTopic topic) {
+std::set<Bytes> ListRedisSubscriptions(const RedisStoreState& shared, RedisTopic topic, RedisReach reach) {
   std::set<Bytes> names;
   const auto here = [&](const Bytes& from) { return NamesPage::Of(shared.channels.names(topic), from); };
   CollectNames(here(""), here, names);
@@ -123,7 +123,7 @@ std::set<Bytes> ListRedisSubscriptions(const RedisStoreState& shared, RedisTopic
   const Bytes query = BeginQuery(topic == RedisTopic::kChannel   ? RedisQuery::kChannels
                                  : topic == RedisTopic::kPattern ? RedisQuery::kPatterns
                                                                  : RedisQuery::kShardChannels);
-  for (const auto& reply : shared.roster->AskAll(query)) {
+  for (const auto& reply : shared.roster->AskAll(query, reach)) {
     const auto there = [&](const Bytes& from) {
       return NamesPage::Decode(shared.roster->Ask(reply.first, query + from).value_or(Bytes()));
     };
@@ -133,7 +133,7 @@ std::set<Bytes> ListRedisSubscriptions(const RedisStoreState& shared, RedisTopic
 }
 
 std::vector<uint64_t> CountRedisSubscribers(const RedisStoreState& shared, RedisTopic topic,
-                                            std::span<const Bytes> channels) {
+                                            std::span<const Bytes> channels, RedisReach reach) {
   const Bytes query =
       BeginQuery(topic == RedisTopic::kChannel ? RedisQuery::kSubscribers : RedisQuery::kShardSubscribers);
   std::vector<uint64_t> counts;
@@ -146,7 +146,7 @@ std::vector<uint64_t> CountRedisSubscribers(const RedisStoreState& shared, Redis
       PushInSlices(counts, shared.channels.CountListeners(topic, page.names.back()));
     }
     if (shared.roster == nullptr) continue;
-    for (const auto& [store, answer] : shared.roster->AskAll(query + page.Encode())) {
+    for (const auto& [store, answer] : shared.roster->AskAll(query + page.Encode(), reach)) {
       Decoder decoder(answer);
       for (size_t i = first; i < counts.size(); ++i) counts[i] += decoder.Varint();
     }

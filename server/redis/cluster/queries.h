@@ -17,16 +17,22 @@ namespace orrery {
 class RedisRoster;
 struct RedisStoreState;
 
+/// The stores that a query covers.
+enum class RedisReach : uint8_t {
+  kCluster,
+  kNode,  ///< This store, and the shards that share its address.
+};
+
 /// Gives another store a copy, so that the cursor outlives this one.
 void ReplicateRedisCursor(RedisRoster& roster, uint64_t cursor, const Bytes& position);
 /// nullopt: no store knows it.
 std::optional<Bytes> FindRedisCursor(const RedisStoreState& shared, uint64_t cursor);
 
 /// The names that have a subscriber. Requires: not kMonitor.
-std::set<Bytes> ListRedisSubscriptions(const RedisStoreState& shared, RedisTopic topic);
+std::set<Bytes> ListRedisSubscriptions(const RedisStoreState& shared, RedisTopic topic, RedisReach reach);
 /// For each of `channels`. Requires: kChannel or kShardChannel.
 std::vector<uint64_t> CountRedisSubscribers(const RedisStoreState& shared, RedisTopic topic,
-                                            std::span<const Bytes> channels);
+                                            std::span<const Bytes> channels, RedisReach reach);
 
 /// Scripts run at the store that leads their keys, so both reach all stores. The latter returns whether any script ran.
 void ForgetRedisScripts(const RedisStoreState& shared);

@@ -3,13 +3,13 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <tuple>
 
 #include "api/methods.h"
 #include "api/protocol/stall_watch.h"
 #include "client/caller.h"
 #include "runtime/address_book.h"
+#include "runtime/base/hex.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
@@ -37,16 +37,27 @@ bool IsStoresAnswer(const Status& outcome) {
   return outcome.ok() || outcome.code() == StatusCode::kCorruption || outcome.code() == StatusCode::kVersionMismatch;
 }
 
-}  // namespace
-
-RedisStore RedisStore::At(uint64_t id, std::string_view address, std::string_view node_address) {
-  std::string_view host = address.starts_with("0.0.0.0:") || address.starts_with("[::]:") ? node_address : address;
-  host = host.substr(0, host.rfind(':'));
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  int64_t port = 0;
-  std::from_chars(address.data() + (address.rfind(':') + 1), address.data() + address.size(), port);
-  return {.id = id, .host = std::string(host), .port = port};
+/// Earlier releases refuse a status with further fields, but ignore what follows the port of its address, provided
+/// that it has no colon. So the fields about the cluster address stand there, in hexadecimal.
+std::string ClusterAddressSuffix(const RedisStoreState& shared) {
+  if (shared.cluster_address.empty()) return "";
+  Bytes fields;
+  Encoder(fields).LengthPrefixed(shared.cluster_address).Varint(shared.slots.first).Varint(shared.slots.last);
+  return " " + Hex(fields);
 }
+
+Status ReadClusterAddressSuffix(ByteView address, RedisStore& store) {
+  const size_t space = address.rfind(' ');
+  if (space == ByteView::npos) return Status::Ok();
+  const Bytes fields = FromHex(address.substr(space + 1)).value_or(Bytes());
+  Decoder decoder(fields);
+  store.SetClusterAddress(decoder.LengthPrefixed());
+  store.slots.first = static_cast<uint32_t>(decoder.Varint());
+  store.slots.last = static_cast<uint32_t>(decoder.Varint());
+  return decoder.Finish("Redis store status");
+}
+
+}  // namespace
 
 RedisRoster::RedisRoster(Runtime& runtime, NodeId self, RpcClient& rpc, RedisStoreState& shared,
                          std::function<bool(Deadline)> has_quorum, StallWatch* stalls, std::function<uint32_t()> rank)
@@ -80,7 +91,7 @@ uint64_t RedisRoster::Precedence() const {
 Bytes RedisRoster::EncodeStatus() const {
   Bytes bytes;
   Encoder(bytes).Fixed8(static_cast<uint8_t>(RedisQuery::kStatus)).Fixed8(IsCutOff() ? 0 : 1).Varint(Precedence());
-  Encoder(bytes).LengthPrefixed(shared_.address);
+  Encoder(bytes).LengthPrefixed(shared_.address + ClusterAddressSuffix(shared_));
   return bytes;
 }
 
@@ -91,8 +102,10 @@ Status RedisRoster::RecordStatus(NodeId from, ByteView status) {
   const uint64_t precedence = decoder.Varint();
   const Bytes address(decoder.LengthPrefixed());
   ORRERY_RETURN_IF_ERROR(decoder.Finish("Redis store status"));
+  RedisStore store = RedisStore::At(from.value(), address, runtime_.addresses.Find(from).value_or(""));
+  ORRERY_RETURN_IF_ERROR(ReadClusterAddressSuffix(address, store));
   Peer& peer = peers_[from];
-  peer.store = RedisStore::At(from.value(), address, runtime_.addresses.Find(from).value_or(""));
+  peer.store = std::move(store);
   peer.store->up = up;
   peer.store->precedence = precedence;
   peer.reachable = true;
@@ -160,13 +173,20 @@ void RedisRoster::Watch() {
     }
     connected_at_ = runtime_.clock.Now();
     AnnouncePrimary();
+    UpdateSlots();
   }
 }
 
+RedisStore RedisRoster::OwnStore() const {
+  RedisStore own = RedisStore::At(self_.value(), shared_.address, runtime_.addresses.Find(self_).value_or(""));
+  own.SetClusterAddress(shared_.cluster_address);
+  own.up = !IsCutOff();
+  own.precedence = Precedence();
+  return own;
+}
+
 std::vector<RedisStore> RedisRoster::Stores() const {
-  std::vector stores{RedisStore::At(self_.value(), shared_.address, runtime_.addresses.Find(self_).value_or(""))};
-  stores.front().up = !IsCutOff();
-  stores.front().precedence = Precedence();
+  std::vector stores{OwnStore()};
   for (const auto& [node, peer] : peers_) {
     if (peer.store) stores.push_back(*peer.store);
   }
@@ -179,12 +199,32 @@ std::vector<RedisStore> RedisRoster::Stores() const {
         std::ranges::find_if(servers, [&store](const RedisStore& other) { return other.SharesAddress(store); });
     if (same == servers.end()) {
       servers.push_back(std::move(store));
-    } else if (store.id == self_.value()) {
+      continue;
+    }
+    same->first_shard = std::min(same->first_shard, store.id);
+    if (store.id == self_.value()) {
       same->id = store.id;
       same->up = store.up;
     }
   }
   return servers;
+}
+
+/// A store that is cut off keeps its slots.
+void RedisRoster::UpdateSlots() {
+  if (shared_.cluster_address.empty() || IsCutOff()) return;
+  groups_ = AssignRedisSlots(Stores(), shared_.spreads_slots);
+  for (const RedisSlotGroup& group : groups_) {
+    if (std::ranges::count(group.stores, self_.value(), &RedisStore::id) > 0) shared_.slots = group.slots;
+  }
+}
+
+const RedisStore* RedisRoster::RedirectionOf(uint32_t slot) const {
+  if (shared_.slots.Has(slot)) return nullptr;
+  const auto group = std::ranges::lower_bound(groups_, slot, {}, [](const auto& each) { return each.slots.last; });
+  ORRERY_ASSERT(group != groups_.end());
+  const RedisStore& primary = group->stores.front();
+  return primary.slots.Has(slot) ? &primary : nullptr;
 }
 
 /// Applications that subscribe to "*" see nothing of it unless Sentinel is in use.
@@ -215,13 +255,16 @@ std::vector<RedisStore> RedisRoster::Survey() {
     const RpcReply reply = call.Get();
     if (reply.ok() || !deadline.PassedAt(runtime_.clock.Now())) RecordProbe(node, reply);
   }
+  UpdateSlots();
   return Stores();
 }
 
-RedisRoster::Replies RedisRoster::AskAll(ByteView query) {
+RedisRoster::Replies RedisRoster::AskAll(ByteView query, RedisReach reach) {
+  const RedisStore own = OwnStore();
   const Deadline deadline = Deadline::After(runtime_.clock.Now(), kQueryTimeout);
   std::vector<std::pair<NodeId, PendingCall>> calls;
   for (const auto& [node, peer] : peers_) {
+    if (reach == RedisReach::kNode && !(peer.store && peer.store->SharesAddress(own))) continue;
     if (!peer.silent)
       calls.emplace_back(node, Caller(runtime_, rpc_).Start(node, {RedisMethod::kTell, query}, deadline));
   }

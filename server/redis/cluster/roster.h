@@ -10,6 +10,8 @@
 #include "runtime/fiber/task.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/rpc/rpc_server.h"
+#include "server/redis/cluster/queries.h"
+#include "server/redis/cluster/slot_map.h"
 
 namespace orrery {
 
@@ -38,24 +40,6 @@ enum class RedisQuery : uint8_t {
 /// The names in SENTINEL MASTERS. Subcommands that take a name accept any.
 inline constexpr std::string_view kRedisServiceNames[] = {"mymaster", "orrery"};
 
-/// A store that serves Redis clients.
-struct RedisStore {
-  uint64_t id = 0;
-  std::string host = {};  ///< Without brackets. Empty: it listens on all interfaces and has no known name.
-  int64_t port = 0;
-  bool up = true;  ///< It answers, and is not cut off from the cluster.
-  /// Lower for a better primary: its leader rank, and below that the time since when it has been up with that rank.
-  uint64_t precedence = 0;
-
-  static constexpr int kTimeBits = 48;
-  uint64_t rank() const { return precedence >> kTimeBits; }
-  bool SharesAddress(const RedisStore& other) const {
-    return !host.empty() && host == other.host && port == other.port;
-  }
-  /// The store that listens at "host:port". A wildcard host is replaced by that of `node_address`.
-  static RedisStore At(uint64_t id, std::string_view address, std::string_view node_address = "");
-};
-
 /// Tracks which stores serve Redis clients and are up, and carries queries to them. It only directs clients: any store
 /// may serve any command, so stores need not agree. Owned by the node.
 class RedisRoster {
@@ -73,9 +57,14 @@ class RedisRoster {
   /// All known stores. Those that are up come first, by leader rank and then the longest-running first: that one is
   /// the primary, so a store that returns does not displace it. Probes them again, and suspends for at most 50 ms.
   std::vector<RedisStore> Survey();
+  /// The store to which a cluster client must turn for `slot`, or null if this one serves it. That includes a slot
+  /// whose store does not say that it answers for it, so that stores which disagree send no client in circles. The
+  /// result dies with the next suspension. Does not suspend.
+  const RedisStore* RedirectionOf(uint32_t slot) const;
 
-  /// The replies of the other stores, leaving out those that are silent or fail. Suspends for at most 0.5 s.
-  Replies AskAll(ByteView query);
+  /// The replies of the other stores within `reach`, leaving out those that are silent or fail. Suspends for at most
+  /// 0.5 s.
+  Replies AskAll(ByteView query, RedisReach reach = RedisReach::kCluster);
   Result<Bytes> Ask(NodeId store, ByteView query);
   /// Sends the query to one other store that is up, if there is one. Suspends.
   void AskAny(ByteView query);
@@ -101,7 +90,9 @@ class RedisRoster {
   void Watch();
   bool IsCutOff() const;
   uint64_t Precedence() const;
+  RedisStore OwnStore() const;
   std::vector<RedisStore> Stores() const;
+  void UpdateSlots();
   void AnnouncePrimary();
 
   Runtime& runtime_;
@@ -115,6 +106,7 @@ class RedisRoster {
   uint64_t since_ms_;
   Instant connected_at_;
   std::optional<RedisStore> primary_;
+  std::vector<RedisSlotGroup> groups_;  ///< As of the last UpdateSlots.
   std::map<NodeId, Peer> peers_;
   TaskGroup answers_;
   Task watcher_;

@@ -7,6 +7,7 @@
 #include "server/redis/data/channels.h"
 #include "server/redis/data/cursors.h"
 #include "server/redis/data/events.h"
+#include "server/redis/data/slots.h"
 
 namespace orrery {
 
@@ -24,7 +25,10 @@ struct RedisStoreState {
   std::function<void(RedisEventFlags)> adopt_event_flags = nullptr;
   /// Under which Sentinel clients have asked any store for the primary, the latest last.
   std::vector<Bytes> service_names = {};
-  RedisRoster* roster = nullptr;  ///< Null: no other process serves the same data.
+  RedisRoster* roster = nullptr;     ///< Null: no other process serves the same data.
+  std::string cluster_address = {};  ///< Where it is a node of a Redis Cluster. Empty: nowhere.
+  RedisSlots slots = {};             ///< Those that it answers for there. The roster sets them.
+  bool spreads_slots = false;        ///< CLUSTER shows several primaries.
 };
 
 }  // namespace orrery

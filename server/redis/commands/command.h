@@ -26,6 +26,14 @@ struct RedisCommand;
 /// The mode of CLIENT REPLY.
 enum class RedisReplies : uint8_t { kOn, kOff, kSkipNext, kSkipThis };
 
+/// What a command without a key covers (cluster_scopes.h).
+enum class RedisScope : uint8_t {
+  kCluster,      ///< The whole cluster. Clients send it to one node.
+  kSlots,        ///< The keys of the node's slots.
+  kConnections,  ///< The connections of the node.
+  kRepeated,     ///< The whole cluster, but clients send it to every node. So a change that was already made succeeds.
+};
+
 /// What a connection has chosen.
 struct RedisChoices {
   uint32_t database = 0;
@@ -33,7 +41,8 @@ struct RedisChoices {
   bool authenticated = false;
   Principal principal = {};  ///< Who it is, where access control is on.
   RedisReplies replies = RedisReplies::kOn;
-  bool is_evictable = true;  ///< By CLIENT NO-EVICT.
+  bool is_evictable = true;        ///< By CLIENT NO-EVICT.
+  bool is_cluster_client = false;  ///< It has connected to redis.cluster_address.
 };
 
 /// Records a pop so that it can be undone if its client never confirms it.
@@ -71,8 +80,9 @@ struct RedisCall {
   /// Not null if other clients' commands run in the same transaction, and wait for this one. One that takes too long
   /// for that sets it and returns an error: it runs again, alone.
   bool* needs_own_transaction = nullptr;
-  RedisPopRecorder* consumer = nullptr;  ///< For kRedisRedelivers. Null: this pop is final.
-  bool has_deleted_fields = false;       ///< HEXPIRE and its like were given a time that has passed.
+  RedisPopRecorder* consumer = nullptr;     ///< For kRedisRedelivers. Null: this pop is final.
+  bool has_deleted_fields = false;          ///< HEXPIRE and its like were given a time that has passed.
+  RedisScope scope = RedisScope::kCluster;  ///< Another one only if a cluster client itself has sent the command.
 
   /// Requires: there is such a word.
   const Bytes& operator[](size_t index) const { return words[index]; }

@@ -3,6 +3,7 @@
 
 #include "runtime/base/tunable_size.h"
 #include "server/redis/commands/arguments.h"
+#include "server/redis/commands/cluster_scopes.h"
 #include "server/redis/commands/scan.h"
 #include "server/redis/commands/shared.h"
 #include "server/redis/data/access.h"
@@ -173,7 +174,8 @@ Status Copy(RedisCall& call) {
 }
 
 Status Count(RedisCall& call) {
-  RedisKeyWalk walk(call.transaction, call.choices.database, "");
+  ORRERY_ASSIGN_OR_RETURN(const RedisSlots slots, RedisSlotsCoveredBy(call));
+  RedisKeyWalk walk(call.transaction, call.choices.database, "", slots);
   int64_t count = 0;
   while (!walk.ended()) {
     ORRERY_ASSIGN_OR_RETURN(const auto found, walk.Next(kWalkPage.Cap(kWalkPlaces)));
@@ -183,7 +185,8 @@ Status Count(RedisCall& call) {
 }
 
 Status Keys(RedisCall& call) {
-  RedisKeyWalk walk(call.transaction, call.choices.database, "");
+  ORRERY_ASSIGN_OR_RETURN(const RedisSlots slots, RedisSlotsCoveredBy(call));
+  RedisKeyWalk walk(call.transaction, call.choices.database, "", slots);
   std::vector<Bytes> keys;
   const TrashOnExit free_keys(call.trash(), keys);
   size_t bytes = 0;
@@ -203,12 +206,13 @@ Status Keys(RedisCall& call) {
 /// The first key that exists from a random place on.
 Status RandomKey(RedisCall& call) {
   constexpr uint32_t kPlaces = 32;
+  ORRERY_ASSIGN_OR_RETURN(const RedisSlots slots, RedisSlotsCoveredBy(call));
   RedisRange all{.begin = RedisDatabase(call.choices.database), .end = RedisDatabase(call.choices.database)};
   ++all.end.back();
   RedisRowSampler sampler(call.transaction, call.shared.draws, all, RedisRowSampler::Unit::kKey, std::nullopt);
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> place, sampler.Draw());
   for (const Bytes& from : {place.value_or(Bytes()), Bytes()}) {
-    RedisKeyWalk walk(call.transaction, call.choices.database, from);
+    RedisKeyWalk walk(call.transaction, call.choices.database, from, slots);
     while (!walk.ended()) {
       ORRERY_ASSIGN_OR_RETURN(const auto found, walk.Next(kPlaces));
       if (found.empty()) continue;
@@ -220,7 +224,7 @@ Status RandomKey(RedisCall& call) {
 
 Status Scan(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const RedisScan scan, ParseScan(call, 1, RedisDatabase(call.choices.database)));
-  RedisKeyWalk walk(call.transaction, call.choices.database, scan.position);
+  RedisKeyWalk walk(call.transaction, call.choices.database, scan.position, scan.slots);
   ORRERY_ASSIGN_OR_RETURN(auto found, walk.Next(scan.count));
   // Expired keys and the rows of collections do not count against COUNT.
   constexpr TunableSize kDeadPagesMax("size.redis.dead_pages", 16);
@@ -238,7 +242,7 @@ Status Scan(RedisCall& call) {
     return !MatchesGlob(scan.pattern, one.key) || (!scan.type.empty() && RedisTypeName(one.record.type) != scan.type);
   });
   call.reply.Array(2);
-  call.reply.Bulk(walk.ended() && !has_more ? "0" : std::to_string(call.shared.cursors.Keep(position)));
+  call.reply.Bulk(walk.ended() && !has_more ? "0" : std::to_string(KeepScanCursor(call, position, scan.slots)));
   call.reply.Array(found.size());
   for (const RedisKeyWalk::Found& one : found) call.reply.Bulk(one.key);
   return Status::Ok();
@@ -251,13 +255,14 @@ Status Flush(RedisCall& call) {
   const bool all = call.command.name == "flushall";
   const uint32_t first = all ? 0 : call.choices.database;
   const uint32_t last = all ? kRedisDatabases - 1 : first;
+  ORRERY_ASSIGN_OR_RETURN(const RedisSlots slots, RedisSlotsCoveredBy(call));
   size_t removed = 0;
   for (uint32_t database = first; database <= last; ++database) {
     const Bytes begin = RedisDatabase(database);
     const bool begun = call.position.starts_with(begin);
     if (!begun && call.position > begin) continue;
     // What is removed is still passed over for a while: nobody should do so again and again.
-    RedisKeyWalk walk(call.transaction, database, begun ? call.position : Bytes());
+    RedisKeyWalk walk(call.transaction, database, begun ? call.position : Bytes(), slots);
     while (!walk.ended()) {
       ORRERY_ASSIGN_OR_RETURN(const auto found, walk.Next(kWalkPage.Cap(kWalkPlaces)));
       for (const RedisKeyWalk::Found& one : found) {

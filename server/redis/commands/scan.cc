@@ -4,27 +4,53 @@
 
 #include "server/redis/cluster/queries.h"
 #include "server/redis/commands/arguments.h"
+#include "server/redis/commands/cluster_scopes.h"
 #include "server/redis/commands/shared.h"
 
 namespace orrery {
 namespace {
 
 constexpr int64_t kCountMax = 10'000;
+/// Begins the position of a cursor that covers only some slots. No scope begins like this.
+constexpr ByteView kSlotsCursorMark = "slots:";
+
+/// Removes the slots from a cursor's position, if it has any.
+Result<RedisSlots> TakeCursorSlots(Bytes& position) {
+  RedisSlots slots;
+  if (!position.starts_with(kSlotsCursorMark)) return slots;
+  Decoder decoder(ByteView(position).substr(kSlotsCursorMark.size()));
+  slots.first = static_cast<uint32_t>(decoder.Varint());
+  slots.last = static_cast<uint32_t>(decoder.Varint());
+  Bytes rest(decoder.LengthPrefixed());
+  ORRERY_RETURN_IF_ERROR(decoder.Finish("Redis cursor"));
+  position = std::move(rest);
+  return slots;
+}
 
 }  // namespace
+
+uint64_t KeepScanCursor(const RedisCall& call, const Bytes& position, RedisSlots slots) {
+  if (slots.is_whole()) return call.shared.cursors.Keep(position);
+  Bytes marked(kSlotsCursorMark);
+  Encoder(marked).Varint(slots.first).Varint(slots.last).LengthPrefixed(position);
+  return call.shared.cursors.Keep(marked);
+}
 
 Result<RedisScan> ParseScan(const RedisCall& call, size_t cursor, ByteView scope) {
   RedisScan scan;
   const std::optional<uint64_t> number = ParseUnsigned(call[cursor]);
   if (!number) return RedisError("ERR invalid cursor");
   if (*number != 0) {
-    const std::optional<Bytes> position = FindRedisCursor(call.shared, *number);
+    std::optional<Bytes> position = FindRedisCursor(call.shared, *number);
     if (!position) {
       return RedisError("ERR invalid cursor: it is unknown or has expired; restart the scan from 0");
     }
+    ORRERY_ASSIGN_OR_RETURN(scan.slots, TakeCursorSlots(*position));
     if (!position->starts_with(scope))
       return RedisError("ERR invalid cursor: it belongs to another database or kind of scan");
     scan.position = *position;
+  } else {
+    ORRERY_ASSIGN_OR_RETURN(scan.slots, RedisSlotsCoveredBy(call));
   }
   size_t end_of_pairs = call.size();
   const bool odd = (call.size() - cursor) % 2 == 0;

@@ -3,6 +3,8 @@
 #include <cstdint>
 
 #include "runtime/base/bytes.h"
+#include "runtime/base/status.h"
+#include "server/redis/data/slots.h"
 
 namespace orrery {
 
@@ -15,9 +17,13 @@ struct RedisScan {
   uint32_t count = 10;  ///< COUNT
   Bytes type;           ///< TYPE; empty: any.
   bool fields = false;  ///< NOVALUES: of a hash, without what they hold.
+  /// Those that the node had when the scan began, so that a change of the slots makes it miss no key.
+  RedisSlots slots;
 };
 /// `cursor`: the word that is one. Its position must begin with `scope`, which tells kinds of scans apart.
 /// kInvalidArgument with Redis' words.
 Result<RedisScan> ParseScan(const RedisCall& call, size_t cursor, ByteView scope);
+/// Returns a new cursor, from which ParseScan gets `position` and `slots`. Suspends.
+uint64_t KeepScanCursor(const RedisCall& call, const Bytes& position, RedisSlots slots);
 
 }  // namespace orrery

@@ -103,7 +103,6 @@ struct RedisShared : RedisStoreState {
   RedisEventSetting* events = nullptr;       ///< Likewise.
   RedisChangeSource* changes = nullptr;      ///< Likewise.
   bool refuses_cluster = false;              ///< CLUSTER fails, as at a standalone Redis.
-  bool spreads_slots = false;                ///< CLUSTER shows several primaries.
   std::function<bool()> has_version_3;       ///< Empty: yes.
   std::function<bool()> knows_version;       ///< Likewise.
   RedisCounts counts;

@@ -40,6 +40,7 @@ struct RedisMessage {
   Bytes about = {};  ///< Of a keyspace notification: the place of its key, which listeners must be allowed to read.
   RedisTopic topic = RedisTopic::kChannel;  ///< Never kPattern.
   RedisPublisherStamp stamp = {};
+  uint32_t slot = 0;  ///< Of a keyspace notification's key, if the store has a cluster address.
 };
 
 /// A client that listens.

@@ -3,8 +3,8 @@
 
 namespace orrery {
 
-RedisKeyWalk::RedisKeyWalk(RedisTransaction& transaction, uint32_t database, Bytes from)
-    : transaction_(transaction), position_(from.empty() ? RedisDatabase(database) : std::move(from)) {
+RedisKeyWalk::RedisKeyWalk(RedisTransaction& transaction, uint32_t database, Bytes from, RedisSlots slots)
+    : transaction_(transaction), slots_(slots), position_(from.empty() ? RedisDatabase(database) : std::move(from)) {
   end_ = RedisDatabase(database);
   ++end_.back();
 }
@@ -28,7 +28,7 @@ Result<std::vector<RedisKeyWalk::Found>> RedisKeyWalk::Next(uint32_t places) {
     if (!decoded.ok()) continue;
     RedisRecord& record = *decoded;
     Bytes().swap(record.value);
-    const bool there = record.ends_ms() > now_ms;
+    const bool there = record.ends_ms() > now_ms && slots_.HasKey(parts->key);
     if (there) found.push_back({.key = std::move(parts->key), .place = row.key, .record = std::move(record)});
   }
   ended_ = heads.ended;

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "server/redis/data/redis_transaction.h"
+#include "server/redis/data/slots.h"
 
 namespace orrery {
 
@@ -15,8 +16,9 @@ class RedisKeyWalk {
     RedisRecord record;  ///< Without the value of a string.
   };
 
-  /// From `from` on, which is a place, or at the beginning if empty. `transaction` outlives it.
-  RedisKeyWalk(RedisTransaction& transaction, uint32_t database, Bytes from);
+  /// From `from` on, which is a place, or at the beginning if empty. It leaves out keys outside `slots`.
+  /// `transaction` outlives it.
+  RedisKeyWalk(RedisTransaction& transaction, uint32_t database, Bytes from, RedisSlots slots = {});
 
   /// The keys among the next few places; perhaps none, and yet the walk has not ended. Suspends.
   Result<std::vector<Found>> Next(uint32_t places);
@@ -26,6 +28,7 @@ class RedisKeyWalk {
 
  private:
   RedisTransaction& transaction_;
+  const RedisSlots slots_;
   Bytes position_;
   Bytes end_;
   bool ended_ = false;

@@ -51,6 +51,7 @@ Status CallFunction(RedisCall& call) {
 Result<Bytes> AddLibrary(RedisCall& call, const Bytes& code, bool replaces) {
   ORRERY_ASSIGN_OR_RETURN(const Bytes name, LibraryNameIn(code));
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisLibrary> old, ReadLibrary(call.transaction, name));
+  if (old && old->code == code && call.scope == RedisScope::kRepeated) return name;
   if (old && !replaces) return RedisError("ERR Library '" + name + "' already exists");
   ORRERY_ASSIGN_OR_RETURN(const LibraryPointer compiled, CompileLibrary(call, code));
   ORRERY_ASSIGN_OR_RETURN(std::vector<lua::Function> functions, ScriptRun(call).ListFunctions(*compiled));
@@ -71,7 +72,7 @@ Status LoadLibrary(RedisCall& call) {
 
 Status DeleteLibrary(RedisCall& call) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<RedisLibrary> library, ReadLibrary(call.transaction, call[2]));
-  if (!library) return RedisError("ERR Library not found");
+  if (!library) return call.scope == RedisScope::kRepeated ? call.ReplyOk() : RedisError("ERR Library not found");
   call.reply.Ok();
   return EraseLibrary(call.transaction, *library);
 }

@@ -182,9 +182,10 @@ void RedisChangeFollower::Announce(const RedisEvent& event) {
   if (subscriptions_.empty() || !flags.Announces(event.kind)) return;
   ORRERY_PROBE(runtime_.probes, "redis.event.announced");
   const RedisPlaceParts parts = ParseRedisPlace(event.place).value();
+  const uint32_t slot = shared_.cluster_address.empty() ? 0 : RedisSlotOf(parts.key);
   const auto tell = [&](std::string_view space, const Bytes& name, const Bytes& text) {
     const Bytes channel = fmt::format("__{}@{}__:", space, parts.database) + name;
-    shared_.channels.Tell({.channel = channel, .text = text, .about = event.place});
+    shared_.channels.Tell({.channel = channel, .text = text, .about = event.place, .slot = slot});
   };
   if (flags.Has('K')) tell("keyspace", parts.key, event.name);
   if (flags.Has('E')) tell("keyevent", event.name, parts.key);

@@ -9,6 +9,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/runtime.h"
 #include "server/redis/commands/arguments.h"
+#include "server/redis/commands/cluster_scopes.h"
 #include "server/redis/commands/long_reply.h"
 #include "server/redis/data/large_containers.h"
 #include "server/redis/session/authorization.h"
@@ -203,6 +204,7 @@ class Execution {
                    .has_waited = progress.waits.has_value(),
                    .needs_own_transaction = work_.kind == Kind::kTogether ? &needs_own_transaction : nullptr,
                    .consumer = work_.consumer};
+    if (work_.choices.is_cluster_client) call.scope = RedisScopeOf(*order.command).value_or(RedisScope::kCluster);
     if (work_.consumer != nullptr) ORRERY_RETURN_IF_ERROR(work_.consumer->BeginPop(transaction));
     transaction.trash().Free();
     YieldAfterWork();

@@ -59,6 +59,7 @@ RedisService::RedisService(Parts parts)
     : parts_(std::move(parts)),
       random_(parts_.runtime.random.Split("redis")),
       shared_(AllRedisCommands(), random_.Split("shared"), parts_.password, parts_.address) {
+  shared_.cluster_address = parts_.cluster_address;
   shared_.authority = parts_.authority;
   shared_.memory = &parts_.runtime.process.memory();
   if (parts_.sweeps == nullptr) sweeper_ = std::make_unique<RedisSweeper>(*this);
@@ -98,6 +99,10 @@ Status RedisService::Open() {
   options.connection.reply_total_bytes_max = parts_.reply_bytes_max;
   options.connection.ahead_total_bytes_max = parts_.input_bytes_max;
   ORRERY_ASSIGN_OR_RETURN(door_, RedisDoor::Open(parts_.runtime, parts_.address, make_session, options));
+  if (!parts_.cluster_address.empty()) {
+    const auto make_cluster_session = [this] { return std::make_unique<RedisCommandSession>(*this, true); };
+    ORRERY_RETURN_IF_ERROR(door_->Listen(parts_.cluster_address, make_cluster_session).Wrap("redis.cluster_address"));
+  }
   if (RedisCoordination* stores = parts_.coordination; stores != nullptr) {
     forward_server_ = std::make_unique<RedisForwardServer>(parts_.runtime, stores->server, stores->forwarded,
                                                            std::bind_front(&RunForwardedRedisWork, std::ref(*this)));

@@ -31,14 +31,15 @@ class StallWatch;
 struct RedisCoordination;
 struct Runtime;
 
-/// Redis' commands over somebody's transactions, at one address. Owned by the node.
+/// Redis' commands over somebody's transactions. Owned by the node.
 class RedisService {
  public:
   struct Parts {
     Runtime& runtime;  ///< Outlives it.
     std::unique_ptr<RedisStorage> storage;
-    std::string address;  ///< Where it is served.
-    Bytes password = {};  ///< Empty: nobody needs one.
+    std::string address;               ///< Where it is served.
+    std::string cluster_address = {};  ///< Where it is a node of a Redis Cluster. Empty: nowhere.
+    Bytes password = {};               ///< Empty: nobody needs one.
     /// BLPOP and BRPOP deliver at least once from lists whose keys begin with one of these.
     std::vector<std::string> redeliver_prefixes = {};
     /// Whether the rate of requests for a place is limited. May be empty.

@@ -66,13 +66,14 @@ const RedisCommandSession::ControlEntry RedisCommandSession::kControls[] = {
     {"ssubscribe", &RedisCommandSession::Listen},   {"sunsubscribe", &RedisCommandSession::Listen},
 };
 
-RedisCommandSession::RedisCommandSession(RedisService& service)
+RedisCommandSession::RedisCommandSession(RedisService& service, bool is_cluster_client)
     : service_(service),
       shared_(service.shared()),
       number_(service.client_numbers_base() + ++shared_.counts.connections),
       kept_(service.shared().memory),
       connected_(service.runtime().clock.Now()) {
   ++shared_.counts.connected;
+  choices_.is_cluster_client = is_cluster_client;
   choices_ = FirstChoices();
 }
 
@@ -89,10 +90,12 @@ RedisCommandSession::~RedisCommandSession() {
 }
 
 RedisChoices RedisCommandSession::FirstChoices() const {
+  RedisChoices first{.is_cluster_client = choices_.is_cluster_client};
   // A configured password is required of certificate holders too, as it is without access control.
-  if (!shared_.password.empty()) return {};
-  if (shared_.authority == nullptr) return {.authenticated = true};
-  return {.authenticated = certified_.has_value(), .principal = certified_.value_or(Principal())};
+  if (!shared_.password.empty()) return first;
+  first.authenticated = shared_.authority == nullptr || certified_.has_value();
+  if (shared_.authority != nullptr) first.principal = certified_.value_or(Principal());
+  return first;
 }
 
 void RedisCommandSession::OnCertificate(const PeerIdentity& holder) {
@@ -220,7 +223,7 @@ const RedisCommand* RedisCommandSession::FindSharing(const RespCommand& words, c
   const RedisCommand* command = shared_.commands.Find(ToLower(words.front()));
   const bool shares = command != nullptr && SharesTransactions(*command) && command->TakesWords(words.size());
   if (shares && (command->flags & kRedisPops) != 0 && words.size() > 2) return nullptr;
-  return shares && BytesOf(words) <= kBytesMax ? command : nullptr;
+  return shares && BytesOf(words) <= kBytesMax && RedirectionOf(*command, words).empty() ? command : nullptr;
 }
 
 bool RedisCommandSession::ExecuteTogether(std::span<const Order> orders, RespWriter& reply) {
@@ -326,6 +329,12 @@ bool RedisCommandSession::Answer(RespCommand words, RespWriter& reply) {
 bool RedisCommandSession::Admit(const Order& order, RespWriter& reply) {
   const RedisCommand& command = *order.command;
   if (!MaySay(order, reply)) return false;
+  if (const Bytes moved = RedirectionOf(command, order.words); !moved.empty()) {
+    ORRERY_PROBE(service_.runtime().probes, "redis.redirected");
+    if (queued_) queued_->broken = true;
+    reply.Error(moved);
+    return false;
+  }
   // It would leave a hole in the reply of EXEC.
   const bool mutes = command.name == "client" && IsWord(order.words[1], "REPLY") &&
                      (IsWord(order.words.back(), "OFF") || IsWord(order.words.back(), "SKIP"));

@@ -17,8 +17,8 @@ struct RedisPeer;
 /// One client's commands: each a transaction, or those between MULTI and EXEC together.
 class RedisCommandSession final : public RedisSession, private RedisListener, private RedisRequester {
  public:
-  /// `service` outlives it.
-  explicit RedisCommandSession(RedisService& service);
+  /// `service` outlives it. `is_cluster_client`: the client has connected to redis.cluster_address.
+  explicit RedisCommandSession(RedisService& service, bool is_cluster_client = false);
   ~RedisCommandSession() override;
 
   bool Answer(std::vector<RespCommand> commands, RedisClient& client, RespWriter& reply) override;
@@ -81,6 +81,15 @@ class RedisCommandSession final : public RedisSession, private RedisListener, pr
   /// Of a new connection.
   RedisChoices FirstChoices() const;
 
+  // cluster_session.cc
+  /// The error MOVED if a cluster client has sent the command to the wrong node, or else empty. May yield.
+  Bytes RedirectionOf(const RedisCommand& command, const RespCommand& words) const;
+  /// Before the first subscription. Suspends.
+  void NoteSubscribedSlots();
+  /// Whether a keyspace notification is this node's to send. Ends the connection of a cluster client that has
+  /// subscribed under other slots, because it would miss events without noticing. Does not suspend.
+  bool TakesEventOf(uint32_t slot);
+
   // session_tracking.cc
   /// Uses up the choice of CLIENT CACHING, if this command ends it. Does not suspend.
   bool IsTracked(const RedisCommand& command);
@@ -133,7 +142,8 @@ class RedisCommandSession final : public RedisSession, private RedisListener, pr
   RedisPeer* peer_ = nullptr;      ///< Likewise.
   const Instant connected_ = {};
   ByRedisTopic<std::set<Bytes>> subscriptions_;
-  size_t names_bytes_ = 0;  ///< Of those.
+  size_t names_bytes_ = 0;       ///< Of those.
+  RedisSlots subscribed_slots_;  ///< The store's when the first of those was made.
 };
 
 }  // namespace orrery

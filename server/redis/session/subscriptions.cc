@@ -55,6 +55,7 @@ bool RedisCommandSession::MaySay(const Order& order, RespWriter& reply) {
 }
 
 void RedisCommandSession::Hear(const RedisMessage& message, const Bytes* pattern) {
+  if (!message.about.empty() && !TakesEventOf(message.slot)) return;
   const bool monitors = message.topic == RedisTopic::kMonitor;
   const RedisDisclosure disclosure{.channel = monitors ? nullptr : &message.channel,
                                    .place = message.about.empty() ? nullptr : &message.about,
@@ -98,6 +99,7 @@ bool RedisCommandSession::Listen(const Order& order, RespWriter& reply) {
   const RedisTopic topic = TopicOfVerb(verb);
   const bool leaves = verb.ends_with("unsubscribe");
   if (RefuseWithinMulti(reply)) return true;
+  if (!leaves && !subscribed()) NoteSubscribedSlots();
   const std::set<Bytes>& joined = subscriptions_[topic];
   peer_->protocol = reply.protocol();
   std::vector<Bytes> all;

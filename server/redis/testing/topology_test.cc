@@ -12,6 +12,8 @@
 #include "server/redis/cluster/cluster_storage.h"
 #include "server/redis/cluster/relay.h"
 #include "server/redis/cluster/roster.h"
+#include "server/redis/commands/cluster_scopes.h"
+#include "server/redis/session/all_commands.h"
 #include "server/redis/session/service.h"
 #include "sim/world.h"
 
@@ -25,16 +27,18 @@ constexpr NodeId kClients{kClientNodeBit | 1};
 
 class ServerNode final : public Node {
  public:
-  ServerNode(Runtime& runtime, NodeId self)
+  ServerNode(Runtime& runtime, NodeId self, bool is_cluster_node)
       : transport_(RpcEnvironment::Of(runtime)),
         server_(transport_),
         rpc_(transport_),
         pd_(runtime, rpc_, {kDataStore}),
         service_({.runtime = runtime,
                   .storage = NewClusterRedisStorage(runtime, rpc_, pd_, {kDataStore}),
-                  .address = "0.0.0.0:6379"}),
+                  .address = "0.0.0.0:6379",
+                  .cluster_address = is_cluster_node ? "0.0.0.0:7379" : ""}),
         roster_(runtime, self, rpc_, service_.shared(), [](Deadline) { return false; }),
         relay_(runtime, self, rpc_, server_, service_.shared().channels, &roster_) {
+    service_.shared().spreads_slots = is_cluster_node;
     REQUIRE(service_.Open().ok());
   }
   void RequestStop() override {}
@@ -56,14 +60,15 @@ struct IdleNode final : Node {
 /// Redis servers 2, 3 and 4, which have started in that order, over one store. Each call runs the simulation.
 class Servers {
  public:
-  Servers() : world(Calm()) {
+  /// With `are_cluster_nodes`, the slots are spread, and connections 25 to 29, and so on, go to the cluster address.
+  explicit Servers(bool are_cluster_nodes = false) : are_cluster_nodes_(are_cluster_nodes), world(Calm()) {
     const auto add = [&](NodeId node, auto make) {
       world.AddNode(node, make, {.has_engine = false});
       nodes_.push_back(node);
     };
     add(NodeIdOf(kDataStore), [this](Runtime& runtime) { return std::make_unique<FakeStore>(runtime, cluster_); });
     for (const NodeId id : {NodeId(2), NodeId(3), NodeId(4)}) {
-      add(id, [id](Runtime& runtime) { return std::make_unique<ServerNode>(runtime, id); });
+      add(id, [this, id](Runtime& runtime) { return std::make_unique<ServerNode>(runtime, id, are_cluster_nodes_); });
     }
     add(kClients, [](Runtime&) { return std::make_unique<IdleNode>(); });
     for (const NodeId node : nodes_) {
@@ -79,7 +84,8 @@ class Servers {
   void Send(uint64_t connection, const RedisWords& words) {
     Run([&](Runtime& runtime, Deadline deadline) {
       if (!visits_.contains(connection)) {
-        visits_.emplace(connection, RedisVisit::Open(runtime, Host(connection / 10) + ":6379", deadline).value());
+        const char* port = are_cluster_nodes_ && connection % 10 >= 5 ? ":7379" : ":6379";
+        visits_.emplace(connection, RedisVisit::Open(runtime, Host(connection / 10) + port, deadline).value());
       }
       CHECK(visits_.at(connection).Send({words}, deadline).ok());
     });
@@ -122,6 +128,7 @@ class Servers {
     CHECK(done);
   }
 
+  const bool are_cluster_nodes_;
   FakeCluster cluster_;
   std::vector<NodeId> nodes_;
   std::map<uint64_t, RedisVisit> visits_;
@@ -252,6 +259,70 @@ TEST_CASE("Redis cursors: one is found at the store that made it, although the s
   servers.world.Restart(NodeId(2), sim::CrashKind::kProcessKill);
   servers.world.RunFor(seconds(5));
   CHECK(servers.Text(30, {"SCAN", cursor}) == "[0 [b c]]");
+}
+
+constexpr int kNodeKeys = 60;
+
+void WriteNodeKeys(Servers& servers) {
+  servers.world.RunFor(seconds(2));
+  for (int number = 0; number < kNodeKeys; ++number) servers.Ask(20, {"SET", "k" + std::to_string(number), "1"});
+}
+
+TEST_CASE("Redis cluster nodes: every command without a key has a scope") {
+  const RedisCommandTable table = AllRedisCommands();
+  for (const auto& [name, command] : table.by_name()) {
+    CHECK_MESSAGE(RedisScopeOf(*command).has_value() != command->TakesKeys(), name);
+  }
+}
+
+TEST_CASE("Redis cluster nodes: their answers add up, and plain clients get the whole answer") {
+  Servers servers(true);
+  WriteNodeKeys(servers);
+  servers.Ask(21, {"SUBSCRIBE", "news"});
+  servers.Ask(36, {"SUBSCRIBE", "news"});
+  const Bytes library = "#!lua name=l\nredis.register_function('f', function() return 1 end)";
+  int64_t keys = 0;
+  std::string subscribers;
+  for (const uint64_t node : {25U, 35U, 45U}) {
+    keys += servers.Ask(node, {"DBSIZE"}).number;
+    subscribers += servers.Text(node, {"PUBSUB", "NUMSUB", "news"});
+    CHECK(servers.Text(node, {"FUNCTION", "LOAD", library}) == "l");
+    CHECK(servers.Ask(node, {"EVAL", "return redis.call('dbsize')", "0"}).number == kNodeKeys);
+  }
+  CHECK(keys == kNodeKeys);
+  CHECK(subscribers == "[news 1][news 1][news 0]");
+  CHECK(servers.Ask(25, {"FUNCTION", "LOAD", library + " "}).text.ends_with("already exists"));
+  CHECK(servers.Ask(40, {"FUNCTION", "LOAD", library}).text.ends_with("already exists"));
+  CHECK(servers.Ask(40, {"DBSIZE"}).number == kNodeKeys);
+  CHECK(servers.Text(40, {"PUBSUB", "NUMSUB", "news"}) == "[news 2]");
+  CHECK(servers.Ask(40, {"CLUSTER", "SLOTS"}).parts.at(0).parts.at(2).parts.at(1).number == 7379);
+  CHECK(servers.Primary(40) == servers.Address(2));
+  servers.Ask(35, {"RESET"});
+  const int64_t flushed = servers.Ask(35, {"DBSIZE"}).number;
+  servers.Ask(35, {"FLUSHALL"});
+  CHECK(flushed < kNodeKeys);
+  CHECK(servers.Ask(40, {"DBSIZE"}).number == kNodeKeys - flushed);
+}
+
+TEST_CASE("Redis cluster nodes: a client with old slots is redirected, and a running scan keeps its slots") {
+  Servers servers(true);
+  WriteNodeKeys(servers);
+  const std::string moved = "MOVED 12182 " + servers.Host(4) + ":7379";
+  CHECK(servers.Ask(35, {"GET", "foo"}).text == moved);
+  servers.Ask(35, {"MULTI"});
+  CHECK(servers.Ask(35, {"SET", "foo", "1"}).text == moved);
+  CHECK(servers.Ask(35, {"EXEC"}).text.starts_with("EXECABORT"));
+  const int64_t share = servers.Ask(35, {"DBSIZE"}).number;
+  RedisAnswer page = servers.Ask(35, {"SCAN", "0", "COUNT", "2"});
+  servers.world.Crash(NodeId(4), sim::CrashKind::kProcessKill);
+  CHECK(servers.Ask(35, {"DBSIZE"}).number > share);
+  CHECK(servers.Text(35, {"GET", "foo"}) == "nil");
+  int64_t scanned = std::ssize(page.parts.at(1).parts);
+  while (!page.parts.at(0).Is("0")) {
+    page = servers.Ask(35, {"SCAN", page.parts[0].text, "COUNT", "2"});
+    scanned += std::ssize(page.parts.at(1).parts);
+  }
+  CHECK(scanned == share);
 }
 
 }  // namespace

@@ -29,6 +29,22 @@ labels:
   helm.sh/chart: {{ print "orrery-" $root.Chart.Version | replace "+" "_" }}
 {{- end }}
 
+{{/*
+The port for Redis Cluster clients, or nothing. An upgrade keeps what the release has, so that the clients of one that chart 0.4.0
+installed keep their addresses.
+*/}}
+{{- define "orrery.redisClusterPort" -}}
+{{- $stores := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- $wasRefused := and (not $stores) (lookup "batch/v1" "Job" .Release.Namespace (print .Release.Name "-drain")) }}
+{{- $chosen := dig "redis" "cluster_address" "" (.Values.settings | default dict) }}
+{{- if $chosen }}
+{{- toString $chosen | splitList ":" | last }}
+{{- else if or .Release.IsInstall $wasRefused }}7379
+{{- else if $stores }}
+{{- range (first $stores.spec.template.spec.containers).ports }}{{ if eq .name "redis-cluster" }}{{ .containerPort }}{{ end }}{{ end }}
+{{- end }}
+{{- end }}
+
 {{- define "orrery.ports" -}}
 native: 7700
 status: 7780
@@ -37,4 +53,7 @@ tikv: 20160
 pd: 2379
 pd-raw: 2389
 pd-v2: 2399
+{{- with include "orrery.redisClusterPort" . }}
+redis-cluster: {{ . }}
+{{- end }}
 {{- end }}

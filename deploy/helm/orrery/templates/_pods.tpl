@@ -134,7 +134,7 @@ env:
 {{- $scope := last . }}
 {{- range $section, $keys := (first .).Values.settings }}
 {{- range $key, $value := $keys }}
-{{- $isShared := and (has $section (list "placement" "redis")) (ne $key "password_file") }}
+{{- $isShared := and (has $section (list "placement" "redis")) (not (has $key (list "password_file" "cluster_address"))) }}
 {{- if and (not (kindIs "invalid" $value)) (has $scope (list "all" (ternary "cluster" "store" $isShared))) }}
 {{ printf "%s.%s=%s" $section $key (toJson $value) }}
 {{- end }}

@@ -20,7 +20,7 @@ spec:
   selector:
     {{- include "orrery.selector" (list . "store") | nindent 4 }}
   ports:
-    {{- range $name, $port := omit (include "orrery.ports" . | fromYaml) "native" "tikv" }}
+    {{- range $name, $port := omit (include "orrery.ports" . | fromYaml) "native" "tikv" "redis-cluster" }}
     - {name: {{ $name }}, port: {{ $port }}}
     {{- end }}
 {{- $external := .Values.external | default dict }}

@@ -76,6 +76,9 @@ spec:
             - --set=auth.public_metrics=true
             {{- end }}
             {{- end }}
+            {{- with include "orrery.redisClusterPort" . }}
+            - --set=redis.cluster_address={{ . }}
+            {{- end }}
             {{- include "orrery.settingFlags" (list . "store") | indent 12 }}
             {{- include "orrery.keyFlag" . | nindent 12 }}
           env:

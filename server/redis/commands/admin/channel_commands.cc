@@ -22,12 +22,13 @@ Status Publish(RedisCall& call) {
   return Status::Ok();
 }
 
-/// PUBSUB: about the clients of all stores.
+/// PUBSUB: about the clients of all stores, or for a cluster client about those of its node.
 Status Tell(RedisCall& call) {
+  const RedisReach reach = call.scope == RedisScope::kConnections ? RedisReach::kNode : RedisReach::kCluster;
   const bool is_sharded = IsWord(call[1], "SHARDCHANNELS") || IsWord(call[1], "SHARDNUMSUB");
   const RedisTopic topic = is_sharded ? RedisTopic::kShardChannel : RedisTopic::kChannel;
   if (IsWord(call[1], is_sharded ? "SHARDCHANNELS" : "CHANNELS") && call.size() <= 3) {
-    std::set<Bytes> names = ListRedisSubscriptions(call.shared, topic);
+    std::set<Bytes> names = ListRedisSubscriptions(call.shared, topic, reach);
     const TrashOnExit free_names(call.trash(), names);
     std::erase_if(names, [&call](const Bytes& name) {
       YieldAfterWork(WorkOfBytes(name.size()));
@@ -36,14 +37,14 @@ Status Tell(RedisCall& call) {
     call.reply.Strings(names);
   } else if (IsWord(call[1], is_sharded ? "SHARDNUMSUB" : "NUMSUB")) {
     const std::span<const Bytes> names = std::span(call.words).subspan(2);
-    const std::vector<uint64_t> counts = CountRedisSubscribers(call.shared, topic, names);
+    const std::vector<uint64_t> counts = CountRedisSubscribers(call.shared, topic, names, reach);
     call.reply.Array(names.size() * 2);
     for (size_t i = 0; i < names.size(); ++i) {
       call.reply.Bulk(names[i]);
       call.reply.Integer(static_cast<int64_t>(counts[i]));
     }
   } else if (IsWord(call[1], "NUMPAT") && call.size() == 2) {
-    std::set<Bytes> patterns = ListRedisSubscriptions(call.shared, RedisTopic::kPattern);
+    std::set<Bytes> patterns = ListRedisSubscriptions(call.shared, RedisTopic::kPattern, reach);
     const TrashOnExit free_patterns(call.trash(), patterns);
     call.reply.Integer(static_cast<int64_t>(patterns.size()));
   } else {

@@ -19,11 +19,12 @@ namespace {
 std::string ServerSection(RedisCall& call) {
   const RedisMonitor& monitor = *call.shared.monitor;
   const int64_t uptime = (monitor.runtime.clock.Now() - monitor.started) / seconds(1);
+  const std::string& address = call.choices.is_cluster_client ? call.shared.cluster_address : call.shared.address;
   return fmt::format(
-      "redis_version:7.0.0\r\nredis_mode:standalone\r\nserver_name:orrery\r\ntcp_address:{}\r\ntcp_port:{}\r\n"
+      "redis_version:7.0.0\r\nredis_mode:{}\r\nserver_name:orrery\r\ntcp_address:{}\r\ntcp_port:{}\r\n"
       "arch_bits:{}\r\nrun_id:{}\r\nserver_time_usec:{}\r\nuptime_in_seconds:{}\r\nuptime_in_days:{}\r\n",
-      call.shared.address, RedisStore::At(0, call.shared.address).port, 8 * sizeof(void*), monitor.run_id,
-      monitor.runtime.clock.WallNow().nanos / 1000, uptime, uptime / 86400);
+      call.choices.is_cluster_client ? "cluster" : "standalone", address, RedisStore::At(0, address).port,
+      8 * sizeof(void*), monitor.run_id, monitor.runtime.clock.WallNow().nanos / 1000, uptime, uptime / 86400);
 }
 
 std::string ClientsSection(RedisCall& call) {
@@ -121,16 +122,18 @@ std::string CpuSection(RedisCall& call) {
                      in_seconds(usage.cpu - usage.kernel_cpu));
 }
 
-/// Only the databases of which the user may ask DBSIZE.
+/// Only the databases of which the user may ask DBSIZE. A cluster client gets its node's share of the counts.
 std::string KeyspaceSection(RedisCall& call) {
   const RedisMonitor::Keyspace keyspace = call.shared.monitor->CountKeys();
   const Rights* limits = call.transaction.limits();
+  const RedisSlots slots = call.scope == RedisScope::kConnections ? call.shared.slots : RedisSlots();
   std::string lines;
   for (uint32_t database = 0; database < kRedisDatabases; ++database) {
     const RedisMonitor::KeyCounts& counts = keyspace[database];
     const DataScope scope{.kind = DataKind::kRedis, .id = database};
     if (counts.keys == 0 || (limits != nullptr && !limits->CheckPrefix(scope, "", kMayRead).ok())) continue;
-    lines += fmt::format("db{}:keys={},expires={},avg_ttl={:.0f}\r\n", database, counts.keys, counts.expiring,
+    lines += fmt::format("db{}:keys={},expires={},avg_ttl={:.0f}\r\n", database, slots.ShareOf(counts.keys),
+                         slots.ShareOf(counts.expiring),
                          counts.ttl_sum_ms / static_cast<double>(std::max<uint64_t>(counts.expiring, 1)));
   }
   return lines;
@@ -152,7 +155,8 @@ constexpr InfoSection kInfoSections[] = {
     {"CPU", CpuSection},
     {"Commandstats", CommandsSection, false},
     {"Errorstats", ErrorsSection},
-    {"Cluster", [](RedisCall&) { return std::string("cluster_enabled:0\r\n"); }},
+    {"Cluster",
+     [](RedisCall& call) { return fmt::format("cluster_enabled:{:d}\r\n", call.choices.is_cluster_client); }},
     {"Keyspace", KeyspaceSection},
 };
 

@@ -72,7 +72,7 @@ void Greet(RedisCall& call) {
   reply.Field("version", kRedisVersion);
   reply.Field("proto", reply.protocol());
   reply.Field("id", call.client);
-  reply.Field("mode", "standalone");
+  reply.Field("mode", call.choices.is_cluster_client ? "cluster" : "standalone");
   reply.Field("role", "master");
   reply.Bulk("modules");
   reply.Array(0);

@@ -14,8 +14,6 @@
 namespace orrery {
 namespace {
 
-constexpr int64_t kSlots = 16384;
-
 /// The primary first. Empty if this store is cut off, so that the client asks another.
 std::vector<RedisStore> SurveyStores(const RedisCall& call) {
   if (call.shared.roster == nullptr) return {RedisStore::At(1, call.shared.address)};
@@ -89,73 +87,40 @@ Status Sentinel(RedisCall& call) {
   return Status::Ok();
 }
 
-/// CRC-16/XMODEM of the key, or of its hash tag.
-int64_t SlotOf(ByteView key) {
-  const size_t open = key.find('{');
-  const size_t close = key.find('}', open);
-  if (close != ByteView::npos && close > open + 1) key = key.substr(open + 1, close - open - 1);
-  uint32_t crc = 0;
-  for (size_t i = 0; i < key.size(); ++i) {
-    if (i % 16 == 0) YieldAfterWork();
-    crc ^= uint32_t{static_cast<uint8_t>(key[i])} << 8;
-    for (int bit = 0; bit < 8; ++bit) crc = (crc << 1) ^ ((crc & 0x8000) != 0 ? 0x1021 : 0);
-  }
-  return crc % kSlots;
-}
-
-/// A range of slots, both ends included.
-struct SlotRange {
-  int64_t first = 0;
-  int64_t last = 0;
-  std::vector<RedisStore> stores;  ///< Its primary first.
-};
-
-/// `stores` are up, and the best primary comes first. Spread slots go to all stores of its rank.
-std::vector<SlotRange> AssignSlots(std::vector<RedisStore> stores, bool spreads) {
-  std::vector<SlotRange> ranges;
-  if (stores.empty()) return ranges;
-  const int64_t count = spreads ? std::ranges::count(stores, stores.front().rank(), &RedisStore::rank) : 1;
-  // A restart then changes the ranges only while it lasts.
-  std::ranges::sort(stores.begin(), stores.begin() + count, {}, &RedisStore::id);
-  for (int64_t i = 0; i < count; ++i) ranges.push_back({kSlots * i / count, kSlots * (i + 1) / count - 1, {}});
-  for (size_t i = 0; i < stores.size(); ++i) ranges[i % ranges.size()].stores.push_back(std::move(stores[i]));
-  return ranges;
-}
-
-void WriteSlots(RedisCall& call, const std::vector<SlotRange>& ranges) {
+void WriteSlots(RedisCall& call, const std::vector<RedisSlotGroup>& ranges) {
   RespWriter& reply = call.reply;
   reply.Array(ranges.size());
-  for (const auto& [first, last, stores] : ranges) {
+  for (const auto& [slots, stores] : ranges) {
     reply.Array(2 + stores.size());
-    reply.Integer(first);
-    reply.Integer(last);
+    reply.Integer(slots.first);
+    reply.Integer(slots.last);
     for (const RedisStore& store : stores) {
       reply.Array(4);
-      reply.Bulk(store.host);
-      reply.Integer(store.port);
+      reply.Bulk(store.cluster_host);
+      reply.Integer(store.cluster_port);
       reply.Bulk(NodeName(store.id));
       reply.Map(0);
     }
   }
 }
 
-void WriteShards(RedisCall& call, const std::vector<SlotRange>& ranges) {
+void WriteShards(RedisCall& call, const std::vector<RedisSlotGroup>& ranges) {
   RespWriter& reply = call.reply;
   reply.Array(ranges.size());
-  for (const auto& [first, last, stores] : ranges) {
+  for (const auto& [slots, stores] : ranges) {
     reply.Map(2);
     reply.Bulk("slots");
     reply.Array(2);
-    reply.Integer(first);
-    reply.Integer(last);
+    reply.Integer(slots.first);
+    reply.Integer(slots.last);
     reply.Bulk("nodes");
     reply.Array(stores.size());
     for (const RedisStore& store : stores) {
       reply.Map(7);
       reply.Field("id", NodeName(store.id));
-      reply.Field("port", store.port);
-      reply.Field("ip", store.host);
-      reply.Field("endpoint", store.host);
+      reply.Field("port", store.cluster_port);
+      reply.Field("ip", store.cluster_host);
+      reply.Field("endpoint", store.cluster_host);
       reply.Field("role", store.id == stores.front().id ? "master" : "replica");
       reply.Field("replication-offset", 0);
       reply.Field("health", "online");
@@ -163,34 +128,35 @@ void WriteShards(RedisCall& call, const std::vector<SlotRange>& ranges) {
   }
 }
 
-void WriteNodes(RedisCall& call, const std::vector<SlotRange>& ranges) {
+void WriteNodes(RedisCall& call, const std::vector<RedisSlotGroup>& ranges) {
   std::string text;
-  for (const auto& [first, last, stores] : ranges) {
+  for (const auto& [slots, stores] : ranges) {
     for (const RedisStore& store : stores) {
       const bool primary = store.id == stores.front().id;
-      text += fmt::format("{} {}:{}@0 {}{} 0 0 1 connected{}\n", NodeName(store.id), store.host, store.port,
-                          store.id == OwnStoreId(call) ? "myself," : "",
+      text += fmt::format("{} {}:{}@0 {}{} 0 0 1 connected{}\n", NodeName(store.id), store.cluster_host,
+                          store.cluster_port, store.id == OwnStoreId(call) ? "myself," : "",
                           primary ? "master -" : "slave " + NodeName(stores.front().id),
-                          primary ? fmt::format(" {}-{}", first, last) : "");
+                          primary ? fmt::format(" {}-{}", slots.first, slots.last) : "");
     }
   }
   call.reply.Verbatim(text);
 }
 
-void WriteClusterInfo(RedisCall& call, const std::vector<SlotRange>& ranges) {
+void WriteClusterInfo(RedisCall& call, const std::vector<RedisSlotGroup>& ranges) {
   const bool ok = !ranges.empty();
   size_t stores = 0;
-  for (const SlotRange& range : ranges) stores += range.stores.size();
-  call.reply.Verbatim(fmt::format(
-      "cluster_state:{}\r\ncluster_slots_assigned:{}\r\ncluster_slots_ok:{}\r\ncluster_slots_pfail:0\r\n"
-      "cluster_slots_fail:{}\r\ncluster_known_nodes:{}\r\ncluster_size:{}\r\ncluster_current_epoch:1\r\n"
-      "cluster_my_epoch:1\r\n",
-      ok ? "ok" : "fail", kSlots, ok ? kSlots : 0, ok ? 0 : kSlots, ok ? stores : 1, ok ? ranges.size() : 1));
+  for (const RedisSlotGroup& range : ranges) stores += range.stores.size();
+  call.reply.Verbatim(
+      fmt::format("cluster_state:{}\r\ncluster_slots_assigned:{}\r\ncluster_slots_ok:{}\r\ncluster_slots_pfail:0\r\n"
+                  "cluster_slots_fail:{}\r\ncluster_known_nodes:{}\r\ncluster_size:{}\r\ncluster_current_epoch:1\r\n"
+                  "cluster_my_epoch:1\r\n",
+                  ok ? "ok" : "fail", kRedisSlots, ok ? kRedisSlots : 0, ok ? 0 : kRedisSlots, ok ? stores : 1,
+                  ok ? ranges.size() : 1));
 }
 
 Status Cluster(RedisCall& call) {
   if (call.shared.refuses_cluster) return RedisError("ERR This instance has cluster support disabled");
-  if (IsWord(call[1], "KEYSLOT") && call.size() == 3) return call.ReplyInteger(SlotOf(call[2]));
+  if (IsWord(call[1], "KEYSLOT") && call.size() == 3) return call.ReplyInteger(RedisSlotOf(call[2]));
   if (IsWord(call[1], "MYID") && call.size() == 2) return call.ReplyBulk(NodeName(OwnStoreId(call)));
   const auto write = IsWord(call[1], "SLOTS")    ? WriteSlots
                      : IsWord(call[1], "SHARDS") ? WriteShards
@@ -198,10 +164,9 @@ Status Cluster(RedisCall& call) {
                      : IsWord(call[1], "INFO")   ? WriteClusterInfo
                                                  : nullptr;
   if (write == nullptr || call.size() != 2) return RedisBadSubcommand(call);
-  std::vector<RedisStore> stores = SurveyStores(call);
-  std::erase_if(stores, [](const RedisStore& store) { return !store.up; });
-  if (stores.empty() && write != WriteClusterInfo) return RedisError("CLUSTERDOWN The cluster is down");
-  write(call, AssignSlots(std::move(stores), call.shared.spreads_slots));
+  const std::vector<RedisSlotGroup> ranges = AssignRedisSlots(SurveyStores(call), call.shared.spreads_slots);
+  if (ranges.empty() && write != WriteClusterInfo) return RedisError("CLUSTERDOWN The cluster is down");
+  write(call, ranges);
   return Status::Ok();
 }
 
@@ -224,7 +189,7 @@ Status AwaitReplicas(RedisCall& call) {
   return Status::Ok();
 }
 
-// ASKING, READONLY and READWRITE do nothing, because no store redirects.
+// ASKING, READONLY and READWRITE do nothing, because a replica serves all commands of its slots.
 constexpr RedisCommand kCommands[] = {
     {"asking", 1, 0, RunRedisNothing},
     {"cluster", -2, 0, Cluster},
