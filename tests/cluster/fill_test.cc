@@ -60,8 +60,8 @@ class FillFixture {
           .job = {.request_bytes = 1, .is_interrupted = [this] { return is_stopped_; }},
           .source = "test",
           .target = manifest_.scope,
-          .advances_time = true,
-          .fill_bytes_min = 1};
+          .fill_bytes_min = 1,
+          .advances_time = true};
       report = backup::Restore(cluster, repository_, manifest_, options);
     };
     is_stopped_ = false;
