@@ -40,6 +40,7 @@ std::vector<MatrixFeature> ClientFeatures() {
       {.name = "redis-events", .probes = {"redis.event.announced"}},
       {.name = "redis-groups", .probes = {"redis.group.delivered"}},
       {.name = "redis-redelivery", .probes = {"redis.pop.redelivered"}},
+      {.name = "redis-cluster-nodes", .probes = {"redis.cluster_view.scanned"}},
       {.name = "sql", .workloads = {"sql"}},
       {.name = "sql-types", .workloads = {"sql-types"}},
       {.name = "commit-recovery", .workloads = {"stepwise"}},
