@@ -13,6 +13,8 @@ namespace {
 
 /// Not cut away before a region sleeps: the cut is an entry itself.
 constexpr uint64_t kSleepersEntriesMax = 16;
+/// A few large entries are cut all the same. They would make the log look costly when a follower next needs it.
+constexpr uint64_t kSleepersBytesMax = uint64_t{64} << 10;
 /// Entries are deleted one by one, so a cut adds to a turn's batch only until it has this many changes.
 constexpr TunableSize kCutBatchChanges("size.region.cut_changes", 4096);
 
@@ -37,7 +39,8 @@ void Peer::TickLogGc() {
 bool Peer::CompactForSleep() {
   const LogIndex safe = retention_.SafeToCompact(*raft_, applied_, 0);
   const LogIndex first = std::max(log_.FirstIndex(), retention_.allowed_cut().Next());
-  if (safe.value() + 1 < first.value() + kSleepersEntriesMax) return false;
+  const uint64_t entries_min = retention_.kept_bytes() > kSleepersBytesMax ? 2 : kSleepersEntriesMax;
+  if (safe.value() + 1 < first.value() + entries_min) return false;
   ORRERY_PROBE(context_.runtime.probes, "region.log_gc.before_sleep");
   ProposePeriodic(CompactCommand(safe));
   return true;

@@ -80,6 +80,13 @@ TEST_CASE("Log room: a busy region gives up its whole log, keeps none afterwards
   CHECK(outage.End() == 1);
 }
 
+TEST_CASE("Log room: a region does not sleep on a few large entries that no member lacks") {
+  Outage over(1 << 30);
+  over.End();
+  over.WriteHot(10 * kLoggedValueBytes, 1000);
+  CHECK(over.LogBytes(1) < kLoggedValueBytes);
+}
+
 TEST_CASE("Log room: a log is kept while it is cheaper than its snapshot") {
   Outage growing(1 << 30);
   growing.WriteHot(8 << 20, 1000);
