@@ -28,8 +28,8 @@ class RecordPass {
   /// The first error of the text or of `work`, except that an unknown outcome goes before others: all that was begun is
   /// waited for. Suspends.
   Status Run(const Work& work);
-  /// The same, but records that have to wait for their turn share it, and those of a file are sorted in portions. An
-  /// error of `work` is returned as it is.
+  /// Like Run, but records that have to wait for their turn share it, and the records of a file are sorted in portions.
+  /// An error of `work` is returned as it is.
   Status RunInBatches(const BatchWork& work, size_t batch_bytes_max);
   /// One record at a time, in a single pass over the text. The first error of the text or of `work`. Suspends.
   Status RunInOrder(const Work& work);

@@ -7,7 +7,7 @@ namespace orrery {
 
 /// Redis' clients in a store's configuration: StoreConfig::doors.
 inline constexpr char kRedisDoor[] = "redis";
-/// The same for redis.cluster_address. A store has it only beside kRedisDoor.
+/// The door at redis.cluster_address. A store has it only beside kRedisDoor.
 inline constexpr char kRedisClusterDoor[] = "redis-cluster";
 
 inline bool IsRedisDoor(std::string_view door) {

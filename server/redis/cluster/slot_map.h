@@ -23,7 +23,7 @@ struct RedisStore {
   /// Where cluster clients are sent: its redis.cluster_address, or else the address above.
   std::string cluster_host = host;
   int64_t cluster_port = port;
-  RedisSlots slots = {};  ///< Those that it last said that it answers for there.
+  RedisSlots slots = {};  ///< The slots that it claimed in its last status.
 
   static constexpr int kTimeBits = 48;
   uint64_t rank() const { return precedence >> kTimeBits; }

@@ -27,7 +27,7 @@ struct RedisStoreState {
   std::vector<Bytes> service_names = {};
   RedisRoster* roster = nullptr;     ///< Null: no other process serves the same data.
   std::string cluster_address = {};  ///< Where it is a node of a Redis Cluster. Empty: nowhere.
-  RedisSlots slots = {};             ///< Those that it answers for there. The roster sets them.
+  RedisSlots slots = {};             ///< The slots that it answers for at that address. The roster sets them.
   bool spreads_slots = false;        ///< CLUSTER shows several primaries.
 };
 

@@ -17,7 +17,7 @@ struct RedisScan {
   uint32_t count = 10;  ///< COUNT
   Bytes type;           ///< TYPE; empty: any.
   bool fields = false;  ///< NOVALUES: of a hash, without what they hold.
-  /// Those that the node had when the scan began, so that a change of the slots makes it miss no key.
+  /// The node's slots when the scan began. It keeps them, so that it misses no key if they change.
   RedisSlots slots;
 };
 /// `cursor`: the word that is one. Its position must begin with `scope`, which tells kinds of scans apart.

@@ -143,7 +143,7 @@ class RedisCommandSession final : public RedisSession, private RedisListener, pr
   const Instant connected_ = {};
   ByRedisTopic<std::set<Bytes>> subscriptions_;
   size_t names_bytes_ = 0;       ///< Of those.
-  RedisSlots subscribed_slots_;  ///< The store's when the first of those was made.
+  RedisSlots subscribed_slots_;  ///< The store's slots at the first subscription.
 };
 
 }  // namespace orrery

@@ -270,8 +270,8 @@ void WriteNodeKeys(Servers& servers) {
 
 TEST_CASE("Redis cluster nodes: every command without a key has a scope") {
   const RedisCommandTable table = AllRedisCommands();
-  for (const auto& [name, command] : table.by_name()) {
-    CHECK_MESSAGE(RedisScopeOf(*command).has_value() != command->TakesKeys(), name);
+  for (const auto& entry : table.by_name()) {
+    CHECK_MESSAGE(RedisScopeOf(*entry.second).has_value() != entry.second->TakesKeys(), entry.first);
   }
 }
 
