@@ -23,6 +23,9 @@ constexpr TunableSize kOwnRegionSegments("size.backup.own_region_segments", 8);
 constexpr size_t kConcurrentFillsMax = 8;
 /// A fill reads the next segment while it sends one.
 constexpr size_t kSegmentsPerFill = 2;
+/// The portions of a piece begin at kFillBytesMin, and grow by this factor up to 64 times that size.
+constexpr uint64_t kPortionGrowth = 4;
+constexpr uint64_t kPortionFactorMax = 64;
 constexpr int kFillAttempts = 3;
 constexpr Duration kFillPause = milliseconds(200);
 
@@ -76,6 +79,23 @@ RegionFiller::Piece RegionFiller::Narrow(const Piece& piece, KeySpan keys) const
   return {.keys = std::move(keys), .first = first, .last = last};
 }
 
+void RegionFiller::AddPortions(Piece rest, std::vector<Piece>& portions) const {
+  uint64_t factor = 1;
+  uint64_t bytes = 0;
+  for (size_t index = rest.first + 1; index < rest.last; ++index) {
+    bytes += segments_[index]->bytes;
+    if (!kFillBytesMin.ReachedBy(bytes / factor)) continue;
+    Piece later{.keys = {.begin = last_keys_[index], .end = rest.keys.end}, .first = index, .last = rest.last};
+    if (!IsWorthFilling(later)) break;
+    portions.push_back(
+        {.keys = {.begin = rest.keys.begin, .end = later.keys.begin}, .first = rest.first, .last = index});
+    rest = std::move(later);
+    factor = std::min(factor * kPortionGrowth, kPortionFactorMax);
+    bytes = 0;
+  }
+  portions.push_back(std::move(rest));
+}
+
 std::vector<Bytes> RegionFiller::OuterBorders() const {
   std::vector<Bytes> borders;
   for (const Piece& piece : pieces_) {
@@ -97,7 +117,7 @@ Status RegionFiller::Run() {
   for (const Piece& piece : pieces_) {
     for (const KeySpan& keys : DivideAt({piece.keys}, borders)) {
       const auto region = static_cast<size_t>(std::ranges::upper_bound(borders, keys.begin) - borders.begin());
-      by_region[region].push_back(Narrow(piece, keys));
+      AddPortions(Narrow(piece, keys), by_region[region]);
     }
   }
   auto next = by_region.begin();

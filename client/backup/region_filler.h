@@ -61,6 +61,9 @@ class RegionFiller {
 
   /// Returns the part of `piece` that has `keys`.
   Piece Narrow(const Piece& piece, KeySpan keys) const;
+  /// Divides a piece into fills of growing size, so that an interruption loses little. The division depends only on the
+  /// backup and the region, so a resumed restore finds each portion either whole or empty.
+  void AddPortions(Piece rest, std::vector<Piece>& portions) const;
   bool IsWorthFilling(const Piece& piece) const;
   bool HasFilled(ByteView first, ByteView last) const;
   void NoteFilled(KeySpan keys);
