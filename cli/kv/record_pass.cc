@@ -16,7 +16,7 @@ namespace {
 /// second: each record has to be answered within the timeout.
 constexpr size_t kBytesUnderWayMax = size_t{3} << 20;
 
-constexpr size_t kSortedBytesMax = size_t{8} << 20;
+constexpr size_t kSortedBytesMax = size_t{2} << 20;
 constexpr size_t kRecordOverheadBytes = 256;
 
 size_t SizeOf(const Record& record) {
