@@ -239,7 +239,6 @@ void AddControlCommands(CLI::App& app, Action& action) {
   const auto arguments = std::make_shared<ControlArguments>();
 
   AddInitCommand(*control, action);
-  AddReconcileCommand(*control, action);
   AddCommand(
       *control, arguments, action, "members",
       "List all processes of the cluster (`member` manages those of the placement driver)",
@@ -253,6 +252,7 @@ void AddControlCommands(CLI::App& app, Action& action) {
   AddHotCommands(*control, action);
   AddMaintenanceCommands(*control, action);
   AddUpgradeCommands(*control, action);
+  AddReconcileCommand(*control, action);
   AddCommand(*control, arguments, action, "checksum", "Compare the replicas' contents", PrintChecksums);
 
   CLI::App* add = AddCommand(*control, arguments, action, "add",

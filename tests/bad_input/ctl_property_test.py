@@ -121,7 +121,20 @@ class Properties(Cluster):
         self.boot("[placement]\nreplicas = 2\n")  # So that replicas can move and a store can drain.
 
     def test_every_command_is_covered(self):
-        self.assertEqual(set(leaves("ctl")), {"ctl " + name for name in forms("")})
+        self.assertEqual(set(leaves("ctl")), {"ctl " + name for name in [*forms(""), "reconcile"]})
+
+    def test_reconciling_names_what_is_wrong_with_its_arguments(self):
+        """It takes neither a cluster file nor a form of output, so `drive` cannot run it."""
+        right = {"--names": f"127.0.0.1{{}}:{self.ports[3]}", "--stores": "1", "--set": "name=a"}
+        wrong = {"--names": ["", "127.0.0.1:1", "{}:65536", "a b{}"], "--stores": ["0", "-1", "1001", "x"],
+                 "--set": ["=", "storage.nothing=1", "placement.replicas=0", b"\xff=1"]}
+        for flag, values in wrong.items():
+            for value in values:
+                words = [word for pair in (right | {flag: value}).items() for word in pair]
+                done = subprocess.run([harness.ORRERY, "ctl", "reconcile", "before", *words, "--timeout", "1"],
+                                      capture_output=True, timeout=2 * harness.PATIENCE_SECONDS)
+                self.assertEqual(done.returncode, harness.USAGE, (value, done.stderr))
+                self.assertIn(flag, done.stderr.decode(), value)
 
     def test_with_a_placement_driver(self):
         self.boot_with_driver()

@@ -145,7 +145,7 @@ class Patience(Cluster):
         self.assertRegex(err, "TIMEOUT|UNAVAILABLE|UNKNOWN_OUTCOME", name)
 
     def test_no_command_is_forgotten(self):
-        self.assertEqual(set(leaves()) - NO_CLIENTS, set(self.commands) | set(PLACEMENT) | {"redis-import"})
+        self.assertEqual(set(leaves()) - NO_CLIENTS, set(self.commands) | set(PLACEMENT) | {"redis-import", "ctl reconcile"})
 
     def test_an_import_ends_when_its_servers_hang(self):
         with socket.create_server(("127.0.0.1", 0)) as source, socket.create_server(("127.0.0.1", 0)) as target:
@@ -153,6 +153,14 @@ class Patience(Cluster):
             code, _, err = run("redis-import", "--from", addresses[0], "--to", addresses[1], "--timeout", TIMEOUT)
         self.assertEqual(code, UNAVAILABLE, err)
         self.assertIn(addresses[0], err)
+
+    def test_reconciling_ends_when_the_stores_hang(self):
+        port = free_ports(1)[0]
+        with socket.create_server(("127.0.0.10", port)):
+            for step in ("before", "install", "after"):
+                code, _, err = run("ctl", "reconcile", step, "--names", f"127.0.0.1{{}}:{port}", "--stores", 1, "--timeout", TIMEOUT)
+                self.assertEqual(code, UNAVAILABLE, f"{step}: {err}")
+                self.assertIn(f"127.0.0.10:{port}", err, step)
 
     def test_no_store_runs(self):
         def check(name, code, err):
