@@ -25,7 +25,9 @@ std::vector<std::string> OutermostFrames(const std::string& output, std::initial
     if (line.starts_with("0x")) {
       frames.emplace_back();
     } else if (!frames.empty() && std::getline(lines, place)) {
-      const auto is_in = [&](const char* part) { return (line + " " + place).find(part) != std::string::npos; };
+      const auto is_in = [&](const char* part) {
+        return line.find(part) != std::string::npos || place.find(part) != std::string::npos;
+      };
       if ((line == "??" && skipped.size() > 0) || std::ranges::any_of(skipped, is_in)) continue;
       const size_t anonymous = line.rfind("(anonymous namespace)::");
       const size_t begin = anonymous == std::string::npos ? 0 : line.find("::", anonymous) + 2;
