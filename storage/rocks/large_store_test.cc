@@ -186,7 +186,7 @@ TEST_CASE("Large store: whole indexes, as earlier releases wrote them, are rewri
 
 TEST_CASE("Large store: a start reads few indexes, even if the cache has room for all") {
   EngineOptions options = LargeStoreOptions(4 * kAmpleCacheBytes);
-  options.block_bytes = 256;
+  options.block_bytes = 512;
   SimHarness harness{Random(6), options};
   harness.Run([](Runtime& runtime, Engine& engine) {
     for (uint64_t number = 0; number < 2000; ++number) {
