@@ -21,6 +21,7 @@ namespace {
 constexpr Duration kLateStart = milliseconds(150);
 constexpr size_t kCallerBehindBytes = size_t{256} << 10;
 constexpr TunableSize kLargeRequestBytes("size.rpc.large_request", size_t{256} << 10);
+constexpr Duration kStarvedAfter = milliseconds(500);
 constexpr size_t kLargeAnswerBytes = size_t{32} << 10;
 
 }  // namespace
@@ -43,13 +44,14 @@ struct Responder::Link {
   using Claimant = std::pair<NodeId, std::string_view>;
   /// Since when each has had nothing but refusals for lack of room. Only overload adds to it.
   std::map<Claimant, Instant> refused_since;
+  std::optional<Instant> jammed_since;    ///< Since when the queues have been beyond twice their limit.
+  std::optional<Endpoint> served_in_jam;  ///< The last caller that got a large answer despite that.
 
   MethodReserve& ReserveOf(bool is_deferred) { return is_deferred ? deferred_reserve : fiber_reserve; }
 
   /// Whether a deferred request of `caller` is admitted. Callers back off further with every refusal, so the unlucky
   /// ones would starve: one that was refused for long may use a reserve of an eighth beyond `limit`.
   bool HasRoom(const Claimant& caller, size_t limit, Instant now) {
-    constexpr Duration kStarvedAfter = milliseconds(500);
     constexpr size_t kCallersMax = 16384;
     if (deferred >= limit) {
       if (refused_since.size() == kCallersMax) refused_since.clear();
@@ -61,10 +63,20 @@ struct Responder::Link {
   }
 
   /// Admission cannot bound the queues by itself: all requests of a burst find them empty. Requires: a transport.
-  bool HasRoomForLargeAnswer(Endpoint to) const {
+  bool HasRoomForLargeAnswer(Endpoint to) {
     const Network& network = transport->environment().network;
     const size_t total = network.TotalQueuedBytes();
-    return total <= total_queued_bytes_max || (total / 2 <= total_queued_bytes_max && network.QueuedBytes(to) == 0);
+    if (total / 2 <= total_queued_bytes_max) {
+      jammed_since.reset();
+      return total <= total_queued_bytes_max || network.QueuedBytes(to) == 0;
+    }
+    // Peers that receive nothing keep their queues for long. Callers that do read are then served one at a time.
+    const Instant now = transport->environment().scheduler.now();
+    if (!jammed_since) jammed_since = now;
+    if (now - *jammed_since < kStarvedAfter || network.QueuedBytes(to) > 0) return false;
+    if (served_in_jam && network.QueuedBytes(*served_in_jam) > 0) return false;
+    served_in_jam = to;
+    return true;
   }
 
   void Send(Endpoint to, const RpcCallId& id, const RpcReply& reply) {

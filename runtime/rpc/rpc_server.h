@@ -38,7 +38,7 @@ struct RpcServerOptions {
   /// More bytes than this queued for all callers together: those that are far behind get kBusy.
   size_t total_queued_bytes_max = SIZE_MAX;
   /// Methods that only read. Beyond `total_queued_bytes_max` their large answers are replaced by kBusy: for callers
-  /// with answers queued, and from twice that limit for all.
+  /// with answers queued, and from twice that limit for all but one at a time.
   std::set<RpcMethod> reading_methods = {};
   /// Methods that only stores call. A caller that has authenticated as a user gets kInvalidArgument.
   std::set<RpcMethod> store_methods = {};

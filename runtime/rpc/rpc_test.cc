@@ -452,5 +452,24 @@ TEST_CASE("Rpc: a large answer to a read becomes kBusy if the queues have filled
   CHECK(answer(TestMethod::kUpper, kLarge, 2500, 2500) == StatusCode::kOk);  // It may have had an effect.
 }
 
+TEST_CASE("Rpc: queues that others never empty do not starve a caller that reads its large answers") {
+  Pair pair({}, {.total_queued_bytes_max = 1000, .reading_methods = {TestMethod::kDeferred}});
+  pair.net.PortOf(kService).total_queued_bytes = 2500;
+  const auto answer = [&pair](size_t queued) {
+    std::optional<StatusCode> code;
+    pair.client.CallThen(kService, TestMethod::kDeferred, "", pair.In(seconds(1)),
+                         [&code](const RpcReply& reply) { code = reply.status.code(); });
+    pair.Settle();
+    pair.net.PortOf(kService).queued_bytes = queued;
+    pair.responders.back().Complete(Bytes(size_t{1} << 20, 'v'));
+    pair.Settle();
+    return code;
+  };
+  CHECK(answer(0) == StatusCode::kBusy);
+  pair.loop.now = pair.In(seconds(1)).at();
+  CHECK(answer(0) == StatusCode::kOk);
+  CHECK(answer(1) == StatusCode::kBusy);
+}
+
 }  // namespace
 }  // namespace orrery
