@@ -97,6 +97,8 @@ Status DropKeyspace(Leaders& leaders, Turn& turn, Keyspace keyspace, Deadline de
   std::erase_if(change.ranges, [](const KeySpan& keys) { return keys.empty(); });
   if (change.ranges.empty())
     return {StatusCode::kInvalidArgument, ToString(region) + " has no keys of " + change.source};
+  // An unfinished restore owns its ranges until it is finished or aborted.
+  for (const KeySpan& keys : change.ranges) ORRERY_RETURN_IF_ERROR(fences->CheckOpen(keys.begin, keys.end));
   ORRERY_ASSIGN_OR_RETURN(const bool has_versions, HasRows(turn.snapshot(), versions.begin, versions.end));
   if (!has_versions) return turn.ChangeFence(change);
   // As in EraseForFeeds. The feeds of the keyspace have ended, and those of all keys cover its first one.

@@ -13,8 +13,8 @@ Result<bool> RemoveSomeRows(Leaders& leaders, RegionId region, ByteView begin, B
                             Deadline deadline);
 
 /// Drops all rows of a deleted keyspace in the region of `turn`, by one entry of its log. kConflict unless the region
-/// has closed the keyspace. Other errors as those of Commands. Requires: cluster version 5, and `keyspace` is not the
-/// default one. Suspends.
+/// has closed the keyspace, and kBusy while a job has closed a part of it. Other errors as those of Commands. Requires:
+/// cluster version 5, and `keyspace` is not the default one. Suspends.
 Status DropKeyspace(Leaders& leaders, Turn& turn, Keyspace keyspace, Deadline deadline);
 
 /// Whether any row of the range is left in this state. Suspends.
