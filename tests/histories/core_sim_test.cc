@@ -398,6 +398,13 @@ TEST_CASE("Embedded: values at chosen versions commit together, and survive cras
       world.RunFor(milliseconds(random.Between(10, 200)));
       Hurt(world, node, random);
     }
+    // Compactions are short, so few crashes at random moments meet one.
+    for (int crash = 0; crash < 10; ++crash) {
+      const auto cut = story.cut_compactions;
+      world.RunUntil([&] { return story.cut_compactions > cut; }, seconds(10));
+      world.RunFor(microseconds(random.Below(2000)));
+      Hurt(world, node, random);
+    }
     const uint64_t commits = story.commits;
     world.RunUntil([&] { return story.commits > commits; }, seconds(10));
     world.Crash(node, sim::CrashKind::kProcessKill);
