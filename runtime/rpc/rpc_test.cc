@@ -466,7 +466,8 @@ TEST_CASE("Rpc: queues that others never empty do not starve a caller that reads
     return code;
   };
   CHECK(answer(0) == StatusCode::kBusy);
-  pair.loop.now = pair.In(seconds(1)).at();
+  const Task pause = pair.loop.domain.Spawn("pause", [&pair] { pair.loop.scheduler.SleepFor(seconds(1)); });
+  pair.SettleWithTime();
   CHECK(answer(0) == StatusCode::kOk);
   CHECK(answer(1) == StatusCode::kBusy);
 }
