@@ -208,6 +208,18 @@ TEST_CASE("Transaction: a commit that is cancelled while it waits for an answer 
   }
 }
 
+TEST_CASE("Transaction: the primary's heartbeats begin while other keys of the first call still wait") {
+  FakeCluster cluster;
+  Run(cluster, [](const Client& client) {
+    const auto holder = client.Begin({.pessimistic = true, .lock_life = seconds(60)});
+    REQUIRE(holder->LockKeys({"z"}, client.In(seconds(5))).ok());
+    client.cluster.Split("m");  // The client still takes both keys for one region's.
+    const auto txn = client.Begin({.pessimistic = true, .lock_life = seconds(1)});
+    CHECK_FALSE(txn->LockKeys({"a", "z"}, client.In(seconds(3))).ok());
+    CHECK(client.cluster.requests[StoreMethod::kKvTxnHeartBeat] > 0);
+  });
+}
+
 TEST_CASE("Transaction: regions that split meanwhile are asked anew") {
   FakeCluster cluster;
   Run(cluster, [](const Client& client) {

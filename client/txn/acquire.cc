@@ -124,7 +124,10 @@ Status Transaction::Acquire(const std::vector<Bytes>& keys, bool must_be_absent,
   SortInSlices(wanted);
   wanted.erase(std::unique(wanted.begin(), wanted.end()), wanted.end());
   const auto ask = [&](const RegionCaller::Route& route, std::span<const Bytes> piece) {
-    return AcquireInRegion(route, piece, must_be_absent, deadline);
+    Status acquired = AcquireInRegion(route, piece, must_be_absent, deadline);
+    // Even the first keys may take several requests, and the next one may wait for longer than the primary's life.
+    if (!keeper_.running() && locked_.contains(primary_)) StartKeeper(primary_);
+    return acquired;
   };
   // Others need not wait until the caller has rolled back what cannot go on.
   const auto end = [&](const Status& status) {
@@ -143,7 +146,6 @@ Status Transaction::Acquire(const std::vector<Bytes>& keys, bool must_be_absent,
     const auto beside = [&](const Bytes& key) {
       return route->region.Contains(TxnRow(key, parts_.regions.keyspace()));
     };
-    // One request only: the primary's heartbeats must begin before a long series of them.
     const auto most = static_cast<ptrdiff_t>(std::min(wanted.size(), RegionCaller::kRequestKeysMax));
     const auto others = std::stable_partition(wanted.begin(), wanted.begin() + most, beside);
     const std::vector<Bytes> together(wanted.begin(), others);
@@ -153,8 +155,7 @@ Status Transaction::Acquire(const std::vector<Bytes>& keys, bool must_be_absent,
       broken_ |= !locked_.contains(primary_) && (!locked_.empty() || failure_ == TransactionFailure::kNone);
       return end(locked);
     }
-    ORRERY_ASSERT(locked_.contains(primary_));
-    StartKeeper(primary_);
+    ORRERY_ASSERT(locked_.contains(primary_) && keeper_.running());
     wanted.erase(wanted.begin(), others);
   }
   return end(parts_.regions.ForEachRegion(std::move(wanted), ask, deadline));
