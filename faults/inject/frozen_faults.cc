@@ -138,7 +138,7 @@ std::set<StoreId> CoreWithout(const SimCluster& cluster, const std::set<StoreId>
 
 bool CanServe(const SimCluster& cluster, const std::set<StoreId>& core) {
   const std::vector<RegionId> regions = cluster.Regions();
-  const auto has_quorum = [&](RegionId region) { return cluster.oracle().ElectorateOf(region).IsQuorum(core); };
+  const auto has_quorum = [&](RegionId region) { return cluster.oracle().CanElect(region, core); };
   const auto is_known = [&](StoreId store) { return core.contains(store) && cluster.KnownToClients(store); };
   return std::ranges::all_of(regions, has_quorum) &&
          std::ranges::any_of(cluster.oracle().ElectorateOf(regions.front()).members, is_known);

@@ -253,7 +253,20 @@ StoreId ClusterOracle::LeaderOf(RegionId region) const {
 void ClusterOracle::OnConf(RegionId region, LogIndex applied, const raft::ConfState& conf) {
   Voters& voters = voters_[region];
   if (applied < voters.at || conf.members.empty()) return;
-  voters = {.electorate = faults::ElectorateOf(conf), .at = applied};
+  Electorate electorate = faults::ElectorateOf(conf);
+  if (electorate != voters.electorate) voters.previous = std::exchange(voters.electorate, std::move(electorate));
+  voters.at = applied;
+}
+
+bool ClusterOracle::CanElect(RegionId region, const std::set<StoreId>& stores) const {
+  if (!ElectorateOf(region).IsQuorum(stores)) return false;
+  const Voters& voters = voters_.at(region);
+  const auto is_demoted = [&voters](StoreId store) {
+    const auto has_it = [store](const std::set<StoreId>& half) { return half.contains(store); };
+    return std::ranges::any_of(voters.previous.halves, has_it) &&
+           std::ranges::none_of(voters.electorate.halves, has_it);
+  };
+  return std::ranges::none_of(voters.electorate.members, is_demoted) || voters.previous.IsQuorum(stores);
 }
 
 const Electorate& ClusterOracle::ElectorateOf(RegionId region) const {

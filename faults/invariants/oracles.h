@@ -118,6 +118,9 @@ class ClusterOracle {
   /// The newest that any replica counts by; empty before there is one.
   const Electorate& electorate() const { return ElectorateOf(kFirstRegion); }
   const Electorate& ElectorateOf(RegionId region) const;
+  /// Whether `stores` can elect a leader even if they all restart. Until a demoted voter is removed, the others may
+  /// forget that its demotion was committed, and count its vote again (decision 5).
+  bool CanElect(RegionId region, const std::set<StoreId>& stores) const;
   const RegionLaws& region_laws() const { return region_laws_; }
 
  private:
@@ -150,6 +153,7 @@ class ClusterOracle {
   Term highest_term_;
   struct Voters {
     Electorate electorate;
+    Electorate previous;
     LogIndex at;  ///< How far the replica was that was seen to count by it first.
   };
   std::map<RegionId, Voters> voters_;
