@@ -39,7 +39,9 @@ std::map<RegionId, Status> VersionSweeper::SweepRound(Timestamp removable, bool 
     regions.push_back(region);
     installs |= peer->installing();
   }
-  counts_.Align(CountedKeysOf(store_), !installs);
+  // A removed replica returns after a crash unless its tombstone was durable, and then needs its counts.
+  const bool clears = std::ranges::any_of(store_.tombstones(), [](const auto& each) { return each.second.clearing; });
+  counts_.Align(CountedKeysOf(store_), !installs && !clears);
   counts_.RaiseFloors(removable_);
   // Legal: it only reads.
   if (runtime.probes.Buggify("server.garbage.audit", 0.5)) Audit();
