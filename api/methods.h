@@ -371,6 +371,16 @@ constexpr const MethodInfo* FindMethod(uint16_t number) {
   return row != std::end(kMethodTable) && row->number == number ? row : nullptr;
 }
 
+/// The highest cluster version of the first release that takes bundles. Senders find out by trying.
+inline constexpr uint32_t kFirstVersionWithBundles = 5;
+
+/// Returns whether the requests that one turn of the event loop has for a store travel as one (RpcSending::kBundled).
+constexpr bool IsBundled(uint16_t number) {
+  return number == static_cast<uint16_t>(RedisMethod::kForward) ||
+         number == static_cast<uint16_t>(StoreMethod::kKvPrewrite) ||
+         number == static_cast<uint16_t>(StoreMethod::kKvCommit);
+}
+
 /// Returns the method's name, which has static lifetime. Requires: the method has a row in kMethodTable.
 const char* MethodName(MethodEnum auto method) {
   const MethodInfo* info = FindMethod(static_cast<uint16_t>(method));

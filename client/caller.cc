@@ -28,6 +28,10 @@ MethodEffect EffectOfRequest(const CallRequest& request) {
   return request.effect ? *request.effect : RowOfMethod(request.method).effect;
 }
 
+RpcSending SendingOf(const CallRequest& request) {
+  return IsBundled(request.method.number()) ? RpcSending::kBundled : RpcSending::kAtOnce;
+}
+
 std::optional<ErrorDetail> DetailOf(ByteView payload) {
   if (payload.empty()) return std::nullopt;
   Result<ErrorDetail> detail = Decode<ErrorDetail>(payload);
@@ -109,7 +113,7 @@ PendingCall::Finish Caller::Begin(Target to, const CallRequest& request) {
 PendingCall Caller::Start(Target to, const CallRequest& request, Deadline deadline) {
   PendingCall pending;
   pending.finish_ = Begin(to, request);
-  pending.call_ = rpc_.CallAsync(Endpoint{to.node}, request.method, request.bytes, deadline);
+  pending.call_ = rpc_.CallAsync(Endpoint{to.node}, request.method, request.bytes, deadline, SendingOf(request));
   return pending;
 }
 
@@ -191,7 +195,9 @@ std::optional<Caller::Failure> Caller::Attempt(StoreId store, const CallRequest&
   const bool is_single = outcome.effect == MethodEffect::kAtMostOnce;
   const Deadline end = is_single ? Deadline::Never() : AttemptEnd(request, outcome.timeouts);
   const PendingCall::Finish finish = Begin(store, request);
-  RpcReply reply = rpc_.CallForReply(Endpoint{NodeIdOf(store)}, request.method, request.bytes, deadline.Earlier(end));
+  RpcReply reply = rpc_.CallAsync(Endpoint{NodeIdOf(store)}, request.method, request.bytes, deadline.Earlier(end),
+                                  SendingOf(request))
+                       .Get();
   finish.Trace(reply);
   if (end.PassedAt(runtime_.clock.Now())) ++outcome.timeouts;
   outcome.status = reply.status;

@@ -38,8 +38,9 @@ bool ParseInto(Message& message, ByteView bytes) {
 }  // namespace
 
 void AnswerTap::Send(Endpoint to, Channel channel, Bytes message) {
-  if (const Result<RpcRequestFrame> frame = DecodeRpcRequest(message);
-      frame.ok() && IsTransactional(frame->method.number())) {
+  for (const ByteView call : RpcFramesIn(message)) {
+    const Result<RpcRequestFrame> frame = DecodeRpcRequest(call);
+    if (!frame.ok() || !IsTransactional(frame->method.number())) continue;
     Request& request = unanswered_[frame->id.sequence] = {.method = frame->method.number()};
     kvrpcpb::TxnHeartBeatRequest heartbeat;
     if (frame->method == RpcMethod(StoreMethod::kKvTxnHeartBeat) && ParseInto(heartbeat, frame->payload)) {
@@ -56,7 +57,9 @@ void AnswerTap::Listen(Channel channel, Receiver* receiver) {
 }
 
 void AnswerTap::OnMessage(Endpoint from, Bytes message) {
-  if (const Result<RpcResponseFrame> response = DecodeRpcResponse(message); response.ok()) {
+  for (const ByteView answer : RpcFramesIn(message)) {
+    const Result<RpcResponseFrame> response = DecodeRpcResponse(answer);
+    if (!response.ok()) continue;
     const auto request = unanswered_.extract(response->id.sequence);
     if (!request.empty() && response->code == 0) NoteAnswer(request.mapped(), response->payload);
   }

@@ -55,6 +55,10 @@ Garbage AnyRequest(Random& random) {
   } else {
     garbage.bytes = EncodeRpcRequest({id, method, seconds(1), payload});
   }
+  if (Random bundling = random.Split("bundle"); bundling.Chance(0.2)) {
+    const std::vector<Bytes> frames = {garbage.bytes, bundling.Chance(0.5) ? garbage.bytes : payload};
+    garbage.bytes = EncodeRpcBundle(PeekRpcFrameKind(garbage.bytes).value(), nonce, frames);
+  }
   if (random.Chance(0.2)) garbage.bytes = Cut(std::move(garbage.bytes), random);
   return garbage;
 }

@@ -64,12 +64,15 @@ void Saboteur::Listen(Channel channel, Receiver* receiver) {
 }
 
 void Saboteur::Send(Endpoint to, Channel channel, Bytes message) {
-  RpcRequestFrame frame = DecodeRpcRequest(message).value();
-  methods_[frame.id] = frame.method;
-  Bytes payload(frame.payload);
-  if (sabotage_.request) sabotage_.request(frame.method, payload);
-  frame.payload = payload;
-  honest_.network.Send(to, channel, EncodeRpcRequest(frame));
+  // The calls of a bundle go on alone, so their answers come alone.
+  for (const ByteView call : RpcFramesIn(message)) {
+    RpcRequestFrame frame = DecodeRpcRequest(call).value();
+    methods_[frame.id] = frame.method;
+    Bytes payload(frame.payload);
+    if (sabotage_.request) sabotage_.request(frame.method, payload);
+    frame.payload = payload;
+    honest_.network.Send(to, channel, EncodeRpcRequest(frame));
+  }
 }
 
 void Saboteur::OnMessage(Endpoint from, Bytes message) {

@@ -65,15 +65,15 @@ RpcReply RpcClient::CallForReply(Endpoint to, RpcMethod method, ByteView request
   return CallAsync(to, method, request, deadline).Get();
 }
 
-RpcCall RpcClient::CallAsync(Endpoint to, RpcMethod method, ByteView request, Deadline deadline) {
+RpcCall RpcClient::CallAsync(Endpoint to, RpcMethod method, ByteView request, Deadline deadline, RpcSending sending) {
   Promise<RpcReply> promise;
   RpcCall call(promise.GetFuture());
-  Start(to, method, request, deadline, Waiter{nullptr, std::move(promise)});
+  Start(to, method, request, deadline, sending, Waiter{nullptr, std::move(promise)});
   return call;
 }
 
 void RpcClient::CallThen(Endpoint to, RpcMethod method, ByteView request, Deadline deadline, Done done) {
-  Start(to, method, request, deadline, Waiter{std::move(done), std::nullopt});
+  Start(to, method, request, deadline, RpcSending::kAtOnce, Waiter{std::move(done), std::nullopt});
 }
 
 Status RpcClient::CheckBeforeSending(Endpoint to, ByteView request, Deadline deadline) const {
@@ -97,7 +97,8 @@ Status RpcClient::CheckBeforeSending(Endpoint to, ByteView request, Deadline dea
   return Status::Ok();
 }
 
-void RpcClient::Start(Endpoint to, RpcMethod method, ByteView request, Deadline deadline, Waiter waiter) {
+void RpcClient::Start(Endpoint to, RpcMethod method, ByteView request, Deadline deadline, RpcSending sending,
+                      Waiter waiter) {
   ++counts_.calls;
   Status refused = CheckBeforeSending(to, request, deadline);
   if (refused.ok() && send_check_) refused = send_check_(method);
@@ -108,16 +109,46 @@ void RpcClient::Start(Endpoint to, RpcMethod method, ByteView request, Deadline 
   RpcRequestFrame frame{.id = {nonce_, sequence}, .method = method, .budget = std::nullopt, .payload = request};
   if (!deadline.never()) frame.budget = deadline.at() - environment.scheduler.now();
   if (!kAbandonedErrors.Draw(method.number()).ok()) deadline = Deadline::At(environment.scheduler.now());
-  pending_.emplace(sequence, Pending{to, deadline, std::move(waiter)});
+  pending_.emplace_hint(pending_.end(), sequence, Pending{to, deadline, std::move(waiter)});
   if (!deadline.never()) {
     deadlines_.emplace(deadline.at(), sequence);
     ArmTimer();
   }
   ORRERY_OBSERVE(OnCall(WorkObserver::CallStep::kSent, nonce_, sequence));
-  environment.network.Send(to, Channel::kRpc, EncodeRpcRequest(frame));
+  Bytes encoded = EncodeRpcRequest(frame);
+  if (sending == RpcSending::kAtOnce || refusing_bundles_.contains(to)) {
+    return environment.network.Send(to, Channel::kRpc, std::move(encoded));
+  }
+  transport_.bundles_.Add({to, RpcFrameKind::kRequest, nonce_, method}, std::move(encoded));
+}
+
+void RpcClient::KeepBundled(std::vector<Bytes> frames) {
+  for (Bytes& frame : frames) {
+    const RpcCallId id = DecodeRpcRequest(frame).value().id;
+    if (const auto call = pending_.find(id.sequence); call != pending_.end())
+      call->second.bundled_frame = std::move(frame);
+  }
+}
+
+/// The peer has served none of the bundled calls, and will refuse the bundles that are still on their way.
+void RpcClient::OnBundleRefused(Endpoint peer) {
+  RpcEnvironment& environment = transport_.environment();
+  ORRERY_PROBE(environment.probes, "rpc.bundle.refused");
+  refusing_bundles_.insert(peer);
+  std::vector<Bytes> frames;
+  for (auto& [sequence, call] : pending_) {
+    if (call.to != peer || call.bundled_frame.empty()) continue;
+    const Bytes kept = std::exchange(call.bundled_frame, {});
+    RpcRequestFrame frame = DecodeRpcRequest(kept).value();
+    if (call.deadline.PassedAt(environment.scheduler.now())) continue;
+    if (frame.budget) frame.budget = call.deadline.at() - environment.scheduler.now();
+    frames.push_back(EncodeRpcRequest(frame));
+  }
+  for (Bytes& frame : frames) environment.network.Send(peer, Channel::kRpc, std::move(frame));
 }
 
 void RpcClient::OnResponse(Endpoint from, const RpcResponseFrame& frame, Bytes message) {
+  if (frame.id == RpcCallId{.nonce = nonce_, .sequence = 0}) return OnBundleRefused(from);
   const auto found = frame.id.nonce == nonce_ ? pending_.find(frame.id.sequence) : pending_.end();
   const bool awaited = found != pending_.end() && found->second.to == from;
   if (!awaited) {
@@ -146,6 +177,7 @@ void RpcClient::Complete(uint64_t sequence, RpcReply reply) {
 }
 
 void RpcClient::FailAll(Endpoint peer, const Status& why) {
+  refusing_bundles_.erase(peer);  // It may return with a later release.
   // Collected first: a callback may start the next call, which belongs to the next connection epoch.
   std::vector<uint64_t> ended;
   for (const auto& [sequence, call] : pending_) {

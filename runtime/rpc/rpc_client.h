@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "runtime/base/time.h"
 #include "runtime/fiber/future.h"
@@ -80,7 +81,8 @@ class RpcClient {
   /// The same with the detail of an error.
   RpcReply CallForReply(Endpoint to, RpcMethod method, ByteView request, Deadline deadline);
   /// Asks and goes on. Does not suspend.
-  RpcCall CallAsync(Endpoint to, RpcMethod method, ByteView request, Deadline deadline);
+  RpcCall CallAsync(Endpoint to, RpcMethod method, ByteView request, Deadline deadline,
+                    RpcSending sending = RpcSending::kAtOnce);
   /// Asks and calls `done` once on the main stack or inside this call (errors before sending); it must not
   /// suspend nor destroy the client. Does not suspend.
   void CallThen(Endpoint to, RpcMethod method, ByteView request, Deadline deadline, std::function<void(RpcReply)> done);
@@ -115,10 +117,14 @@ class RpcClient {
     Endpoint to;
     Deadline deadline;
     Waiter waiter;
+    Bytes bundled_frame = {};  ///< Kept in case the peer refuses its bundle.
   };
 
-  void Start(Endpoint to, RpcMethod method, ByteView request, Deadline deadline, Waiter waiter);
+  void Start(Endpoint to, RpcMethod method, ByteView request, Deadline deadline, RpcSending sending, Waiter waiter);
+  void KeepBundled(std::vector<Bytes> frames);
+  void OnBundleRefused(Endpoint peer);
   Status CheckBeforeSending(Endpoint to, ByteView request, Deadline deadline) const;
+  /// `message` ends with the frame's payload.
   void OnResponse(Endpoint from, const RpcResponseFrame& frame, Bytes message);
   void FailAll(Endpoint peer, const Status& why);
   void Complete(uint64_t sequence, RpcReply reply);
@@ -135,6 +141,7 @@ class RpcClient {
   bool has_sent_change_ = false;
   std::map<uint64_t, Pending> pending_;               ///< By sequence.
   std::set<std::pair<Instant, uint64_t>> deadlines_;  ///< Of pending calls that have one.
+  std::set<Endpoint> refusing_bundles_;               ///< Peers that have done so on their present connection.
   Timer timer_;                                       ///< At the first of deadlines_.
   Instant armed_at_;
   RpcClientCounts counts_;

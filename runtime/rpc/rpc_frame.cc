@@ -113,6 +113,39 @@ Result<RpcResponseFrame> DecodeRpcResponse(ByteView message) {
   return frame;
 }
 
+Bytes EncodeRpcBundle(RpcFrameKind kind, uint64_t nonce, std::span<const Bytes> frames) {
+  constexpr size_t kSizeBytesMax = 4;
+  ORRERY_ASSERT(!frames.empty() && frames.size() <= kRpcBundleFramesMax);
+  const RpcCallId id{.nonce = nonce, .sequence = 0};
+  Bytes out = kind == RpcFrameKind::kRequest ? EncodeRpcRequest({id, RpcOwnMethod::kBundle, std::nullopt, {}})
+                                             : EncodeRpcResponse({id, 0, {}, {}});
+  size_t payload_bytes = 0;
+  for (const Bytes& frame : frames) payload_bytes += kSizeBytesMax + frame.size();
+  ORRERY_ASSERT(payload_bytes <= kRpcPayloadBytesMax);
+  out.reserve(out.size() + payload_bytes);
+  Encoder encoder(out);
+  for (const Bytes& frame : frames) encoder.LengthPrefixed(frame);
+  return out;
+}
+
+Result<std::vector<ByteView>> DecodeRpcBundle(ByteView payload) {
+  std::vector<ByteView> frames;
+  Decoder decoder(payload);
+  while (decoder.ok() && !decoder.AtEnd() && frames.size() < kRpcBundleFramesMax) {
+    frames.push_back(decoder.LengthPrefixed());
+  }
+  ORRERY_RETURN_IF_ERROR(decoder.Finish("rpc bundle"));
+  return frames;
+}
+
+std::vector<ByteView> RpcFramesIn(ByteView message) {
+  std::optional<ByteView> payload;
+  if (const auto request = DecodeRpcRequest(message); request.ok() && IsRpcBundle(*request)) payload = request->payload;
+  if (const auto answer = DecodeRpcResponse(message); answer.ok() && IsRpcBundle(*answer)) payload = answer->payload;
+  if (!payload) return {message};
+  return DecodeRpcBundle(*payload).value_or({message});
+}
+
 Status StatusOf(const RpcResponseFrame& frame) {
   if (frame.code == 0) return Status::Ok();
   if (IsKnownCode(frame.code)) return StatusFromWire(static_cast<StatusCode>(frame.code), std::string(frame.message));

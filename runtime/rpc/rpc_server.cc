@@ -79,7 +79,14 @@ struct Responder::Link {
     return true;
   }
 
-  void Send(Endpoint to, const RpcCallId& id, const RpcReply& reply) {
+  void Record(RpcMethodStats& stats, Instant came, bool has_error) const {
+    if (transport == nullptr) return;
+    const Duration took = transport->environment().scheduler.now() - came;
+    stats.micros.Add(static_cast<uint64_t>(std::max<int64_t>(took / microseconds(1), 0)));
+    stats.errors += has_error ? 1 : 0;
+  }
+
+  void Send(Endpoint to, const RpcCallId& id, const RpcReply& reply, bool came_in_bundle) {
     if (transport == nullptr) return;
     RpcEnvironment& environment = transport->environment();
     const std::string message = MessageForWire(reply.status);
@@ -90,8 +97,22 @@ struct Responder::Link {
       frame = {id, static_cast<uint8_t>(StatusCode::kUnknownOutcome), too_large, {}};
     }
     ORRERY_OBSERVE(OnCall(WorkObserver::CallStep::kAnswered, id.nonce, id.sequence));
-    environment.network.Send(to, Channel::kRpc, EncodeRpcResponse(frame));
+    // Only a caller that sends bundles is known to understand them.
+    if (!came_in_bundle) return environment.network.Send(to, Channel::kRpc, EncodeRpcResponse(frame));
+    transport->bundles_.Add({to, RpcFrameKind::kResponse, id.nonce}, EncodeRpcResponse(frame));
   }
+};
+
+/// Counts as one request once all its calls have ended.
+struct Responder::Bundle {
+  ~Bundle() {
+    if (stats != nullptr) link->Record(*stats, came, has_error);
+  }
+
+  std::shared_ptr<Link> link;
+  Instant came;
+  RpcMethodStats* stats = nullptr;  ///< Null until a call is answered.
+  bool has_error = false;
 };
 
 // ---- Responder ----
@@ -108,6 +129,7 @@ Responder::Responder(std::shared_ptr<Link> link, Endpoint to, RpcCallId id, RpcM
 
 Responder::Responder(Responder&& other) noexcept
     : link_(std::move(other.link_)),
+      bundle_(std::move(other.bundle_)),
       to_(other.to_),
       id_(other.id_),
       stats_(other.stats_),
@@ -123,6 +145,7 @@ Responder& Responder::operator=(Responder&& other) noexcept {
   if (this == &other) return *this;
   Drop();
   link_ = std::exchange(other.link_, nullptr);
+  bundle_ = std::move(other.bundle_);
   to_ = other.to_;
   id_ = other.id_;
   stats_ = other.stats_;
@@ -141,6 +164,7 @@ Responder::~Responder() {
 void Responder::Complete(RpcReply reply) {
   ORRERY_ASSERT(valid());
   const std::shared_ptr<Link> link = link_;
+  const std::shared_ptr<Bundle> bundle = bundle_;
   Forget();
   if (link->transport != nullptr) {
     if (check_ != nullptr && reply.ok()) {
@@ -150,16 +174,20 @@ void Responder::Complete(RpcReply reply) {
       ++link->counts.busy;
       reply = RpcReply(Status(StatusCode::kBusy, "too many answers are queued: see limits.reply_bytes_max"));
     }
-    const Duration took = link->transport->environment().scheduler.now() - came_;
-    stats_->micros.Add(static_cast<uint64_t>(std::max<int64_t>(took / microseconds(1), 0)));
-    stats_->errors += reply.status.ok() ? 0 : 1;
   }
-  link->Send(to_, id_, reply);
+  if (bundle == nullptr) {
+    link->Record(*stats_, came_, !reply.ok());
+  } else {
+    bundle->stats = stats_;
+    bundle->has_error |= !reply.ok();
+  }
+  link->Send(to_, id_, reply, bundle != nullptr);
 }
 
 void Responder::Forget() {
   const std::shared_ptr<Link> link = std::exchange(link_, nullptr);
   charge_.Clear();
+  bundle_.reset();
   if (reserved_) link->ReserveOf(deferred_).GiveBack(Hash64(stats_->name));
   if (!deferred_) return;
   if (--link->deferred == 0) link->idle.NotifyAll();
@@ -230,7 +258,9 @@ size_t RpcServer::deferred_requests() const {
 bool RpcServer::Drain(Deadline deadline) {
   const std::shared_ptr<Responder::Link> link = link_;
   if (!group_.JoinAllUntil(deadline)) return false;
-  return link->idle.AwaitUntil(deadline, [&] { return link->deferred == 0; });
+  if (!link->idle.AwaitUntil(deadline, [&] { return link->deferred == 0; })) return false;
+  if (link->transport != nullptr) link->transport->bundles_.Flush();
+  return true;
 }
 
 Status RpcServer::Admit(const Service* service, Endpoint from, bool& reserved) const {
@@ -264,8 +294,18 @@ Status RpcServer::Admit(const Service* service, Endpoint from, bool& reserved) c
   return Status::Ok();
 }
 
-void RpcServer::OnRequest(Endpoint from, const RpcRequestFrame& frame, Bytes message) {
+void RpcServer::OnBundle(Endpoint from, const std::vector<RpcRequestFrame>& frames) {
   ++link_->counts.requests;
+  const auto bundle = std::make_shared<Responder::Bundle>();
+  bundle->link = link_;
+  bundle->came = transport_.environment().scheduler.now();
+  for (const RpcRequestFrame& frame : frames) OnRequest(from, frame, Bytes(frame.payload), bundle);
+}
+
+void RpcServer::OnRequest(Endpoint from, const RpcRequestFrame& frame, Bytes message,
+                          std::shared_ptr<Responder::Bundle> bundle) {
+  if (bundle == nullptr) ++link_->counts.requests;
+  const auto refuse = [&](Status why) { link_->Send(from, frame.id, RpcReply(std::move(why)), bundle != nullptr); };
   ORRERY_OBSERVE(OnCall(WorkObserver::CallStep::kArrived, frame.id.nonce, frame.id.sequence));
   const auto found = services_.find(frame.method);
   const Service* service = found == services_.end() ? nullptr : &found->second;
@@ -276,7 +316,7 @@ void RpcServer::OnRequest(Endpoint from, const RpcRequestFrame& frame, Bytes mes
       ++link_->counts.unknown_methods;
       refused = Status(refused.code(), "no rpc method " + std::to_string(frame.method.number()));
     }
-    return link_->Send(from, frame.id, RpcReply(std::move(refused)));
+    return refuse(std::move(refused));
   }
   ORRERY_ASSERT(service != nullptr);  // Admitted.
   const Instant now = transport_.environment().scheduler.now();
@@ -285,17 +325,18 @@ void RpcServer::OnRequest(Endpoint from, const RpcRequestFrame& frame, Bytes mes
   if (options_.authorize) {
     if (const PeerIdentity* caller = transport_.environment().network.IdentityOf(from)) context.caller = *caller;
     if (Status refused = options_.authorize(context, frame.payload); !refused.ok()) {
-      return link_->Send(from, frame.id, RpcReply(std::move(refused)));
+      return refuse(std::move(refused));
     }
   }
   MemoryAccount::Charge charge(IsClientNode(from.node) ? options_.memory : nullptr);
   if (Status refused = charge.Set(message.size()); !refused.ok()) {
     ++link_->counts.busy;
     ORRERY_PROBE(transport_.environment().probes, "rpc.server.no_memory");
-    return link_->Send(from, frame.id, RpcReply(std::move(refused)));
+    return refuse(std::move(refused));
   }
   const bool deferred = service->deferred != nullptr;
   Responder responder(link_, from, frame.id, service->stats, deferred);
+  responder.bundle_ = std::move(bundle);
   responder.reserved_ = reserved;
   if (reserved) link_->ReserveOf(deferred).Take(Hash64(service->name));
   responder.charge_ = std::move(charge);

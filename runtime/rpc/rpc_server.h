@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <vector>
 
 #include "runtime/base/memory_account.h"
 #include "runtime/base/metrics.h"
@@ -66,7 +67,8 @@ struct RpcServerCounts {
   uint64_t dropped_responders = 0;
 };
 
-/// What became of the requests for one method that were served.
+/// What became of the requests for one method that were served. A bundle is one request, which ends with its last
+/// answer.
 struct RpcMethodStats {
   const char* name = nullptr;
   /// From the arrival of a request to its answer, in microseconds, as the loop's turns see it.
@@ -92,13 +94,15 @@ class Responder {
 
  private:
   friend class RpcServer;
-  struct Link;  // What responders share with the server; says when it is gone.
+  struct Link;    // What responders share with the server; says when it is gone.
+  struct Bundle;  // What the responders of one bundle share.
   Responder(std::shared_ptr<Link> link, Endpoint to, RpcCallId id, RpcMethodStats* stats, bool deferred);
   void Drop();
   /// Ends the duty; the answer is not sent.
   void Forget();
 
   std::shared_ptr<Link> link_;
+  std::shared_ptr<Bundle> bundle_;  ///< Null if the request came alone.
   Endpoint to_;
   RpcCallId id_;
   RpcMethodStats* stats_ = nullptr;  ///< Lives with the link.
@@ -156,7 +160,10 @@ class RpcServer {
   };
 
   void Add(RpcMethod method, Service service);
-  void OnRequest(Endpoint from, const RpcRequestFrame& frame, Bytes message);
+  bool TakesBundles() const { return !options_.absent_methods.contains(RpcOwnMethod::kBundle); }
+  void OnBundle(Endpoint from, const std::vector<RpcRequestFrame>& frames);
+  /// `message` ends with the frame's payload. `bundle` is null if the request came alone.
+  void OnRequest(Endpoint from, const RpcRequestFrame& frame, Bytes message, std::shared_ptr<Responder::Bundle> bundle);
   void StartFiber(const Service& service, const RpcCallId& id, const RpcContext& context, Bytes request,
                   Responder responder);
   /// Ok, or why the request is not served. Sets `reserved` if only a place of a reserve can serve it.

@@ -13,13 +13,18 @@ RpcEnvironment RpcEnvironment::Of(Runtime& runtime) {
                         runtime.random.Split("rpc")};
 }
 
-RpcTransport::RpcTransport(const RpcEnvironment& environment) : environment_(environment) {
+RpcTransport::RpcTransport(const RpcEnvironment& environment)
+    : environment_(environment),
+      bundles_(environment.domain, environment.network, environment.probes, [this](std::vector<Bytes> frames) {
+        if (client_ != nullptr) client_->KeepBundled(std::move(frames));
+      }) {
   environment_.network.Listen(Channel::kRpc, this);
 }
 
 RpcTransport::~RpcTransport() {
   ORRERY_ASSERT(client_ == nullptr);
   ORRERY_ASSERT(server_ == nullptr);
+  bundles_.Flush();
   environment_.network.Listen(Channel::kRpc, nullptr);
 }
 
@@ -28,31 +33,61 @@ void RpcTransport::OnMalformed() {
   ORRERY_PROBE(environment_.probes, "rpc.transport.malformed_frame");
 }
 
+template <class Frame>
+std::vector<Frame> RpcTransport::Unbundle(ByteView payload, Result<Frame> (*decode)(ByteView)) {
+  const std::vector<ByteView> parts = DecodeRpcBundle(payload).value_or({});
+  std::vector<Frame> frames;
+  frames.reserve(parts.size());
+  for (const ByteView part : parts) {
+    if (const Result<Frame> frame = decode(part); frame.ok() && frame->id.sequence != 0) frames.push_back(*frame);
+  }
+  if (!parts.empty() && frames.size() == parts.size()) return frames;
+  OnMalformed();
+  return {};
+}
+
 void RpcTransport::OnMessage(Endpoint from, Bytes message) {
   const Result<RpcFrameKind> kind = PeekRpcFrameKind(message);
   if (!kind.ok()) return OnMalformed();
-  if (*kind == RpcFrameKind::kRequest) {
-    const Result<RpcRequestFrame> request = DecodeRpcRequest(message);
-    if (!request.ok()) return OnMalformed();
-    if (server_ != nullptr) return server_->OnRequest(from, *request, std::move(message));
+  *kind == RpcFrameKind::kRequest ? OnRequests(from, std::move(message)) : OnResponses(from, std::move(message));
+}
+
+void RpcTransport::OnRequests(Endpoint from, Bytes message) {
+  const Result<RpcRequestFrame> request = DecodeRpcRequest(message);
+  if (!request.ok()) return OnMalformed();
+  if (server_ == nullptr) {
     ++counts_.unwanted_requests;
     constexpr auto kCode = static_cast<uint8_t>(StatusCode::kUnavailable);
-    environment_.network.Send(from, Channel::kRpc,
-                              EncodeRpcResponse({request->id, kCode, "this node serves no requests", {}}));
-  } else {
-    const Result<RpcResponseFrame> response = DecodeRpcResponse(message);
-    if (!response.ok()) return OnMalformed();
-    if (client_ != nullptr) return client_->OnResponse(from, *response, std::move(message));
+    return environment_.network.Send(from, Channel::kRpc,
+                                     EncodeRpcResponse({request->id, kCode, "this node serves no requests", {}}));
+  }
+  if (IsRpcBundle(*request) && server_->TakesBundles()) {
+    return server_->OnBundle(from, Unbundle(request->payload, DecodeRpcRequest));
+  }
+  server_->OnRequest(from, *request, std::move(message), nullptr);
+}
+
+void RpcTransport::OnResponses(Endpoint from, Bytes message) {
+  const Result<RpcResponseFrame> response = DecodeRpcResponse(message);
+  if (!response.ok()) return OnMalformed();
+  if (client_ == nullptr) {
     ++counts_.unwanted_responses;
+    return;
+  }
+  if (!IsRpcBundle(*response)) return client_->OnResponse(from, *response, std::move(message));
+  for (const RpcResponseFrame& frame : Unbundle(response->payload, DecodeRpcResponse)) {
+    client_->OnResponse(from, frame, Bytes(frame.payload));
   }
 }
 
 void RpcTransport::OnDisconnect(Endpoint peer) {
+  bundles_.Drop(peer);
   if (client_ == nullptr) return;
   client_->FailAll(peer, Status(StatusCode::kUnknownOutcome, "the connection ended before an answer"));
 }
 
 void RpcTransport::OnConnectFailed(Endpoint peer) {
+  bundles_.Drop(peer);  // The callers are about to be told that nothing was sent.
   if (client_ == nullptr) return;
   client_->FailAll(peer, Status(StatusCode::kUnavailable, "cannot connect; nothing was sent"));
 }

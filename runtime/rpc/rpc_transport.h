@@ -1,10 +1,12 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "runtime/base/probe.h"
 #include "runtime/base/random.h"
 #include "runtime/network.h"
+#include "runtime/rpc/rpc_bundles.h"
 #include "runtime/rpc/rpc_frame.h"
 
 namespace orrery {
@@ -53,12 +55,19 @@ class RpcTransport final : public Receiver {
   void OnConnectFailed(Endpoint peer) override;
 
  private:
+  friend class Responder;
   friend class RpcClient;
   friend class RpcServer;
 
   void OnMalformed();
+  void OnRequests(Endpoint from, Bytes message);
+  void OnResponses(Endpoint from, Bytes message);
+  /// Returns the decoded frames of a bundle. If any is malformed, it counts that and returns none.
+  template <class Frame>
+  std::vector<Frame> Unbundle(ByteView payload, Result<Frame> (*decode)(ByteView));
 
   RpcEnvironment environment_;
+  RpcBundles bundles_;
   RpcClient* client_ = nullptr;
   RpcServer* server_ = nullptr;
   RpcTransportCounts counts_;

@@ -34,7 +34,16 @@ class RpcMethod {
 
 /// Methods every RpcServer answers.
 enum class RpcOwnMethod : uint16_t {
-  kEcho = 1,  ///< Answers its request. For health checks and tests.
+  kEcho = 1,    ///< Answers its request. For health checks and tests.
+  kBundle = 2,  ///< Carries other requests (rpc_frame.h). Release 0.4.0 and earlier ones refuse it.
+};
+
+/// When a request leaves.
+enum class RpcSending : uint8_t {
+  kAtOnce,
+  /// In one message with the requests of the same method that this turn of the event loop has for the same peer. It may
+  /// be overtaken by requests of other methods. Each call still has its own deadline and answer.
+  kBundled,
 };
 
 /// What came back: on success the answer, on an error what the service says about it (a leader hint, say).

@@ -177,6 +177,7 @@ RpcServerOptions StoreServices::MakeServerOptions() {
     if (method.needs == Needs::kStore) options.store_methods.emplace(method.number);
     if (method.since > config_.version_max) options.absent_methods.emplace(method.number);
   }
+  if (config_.version_max < kFirstVersionWithBundles) options.absent_methods.emplace(RpcOwnMethod::kBundle);
   options.memory = &runtime_.process.memory();
   options.authorize = std::bind_front(&StoreServices::AdmitRequest, this);
   if (AccessControl* const access = data_.access()) {

@@ -15,7 +15,7 @@ orrery_test(orrery_cluster_raw_test
   LIBRARIES ${libraries})
 orrery_test(orrery_cluster_txn_test
   SOURCES txn/client_test.cc txn/crossed_prewrites_test.cc txn/garbage_collection_test.cc txn/large_requests_test.cc
-    txn/nested_requests_test.cc txn/read_limits_test.cc txn/sql_test.cc txn/txn_test.cc
+    txn/nested_requests_test.cc txn/request_counts_test.cc txn/read_limits_test.cc txn/sql_test.cc txn/txn_test.cc
   LIBRARIES ${libraries})
 orrery_test(orrery_tikv_test
   SOURCES

@@ -100,6 +100,10 @@ size_t TikvNetwork::QueuedBytes(Endpoint to) const {
 
 void TikvNetwork::Send(Endpoint to, Channel channel, Bytes message) {
   if (channel == Channel::kRpc) {
+    if (const std::vector<ByteView> calls = RpcFramesIn(message); calls.size() > 1) {
+      for (const ByteView call : calls) Send(to, channel, Bytes(call));  // TiKV's protocol has no bundles.
+      return;
+    }
     const Result<RpcFrameKind> kind = PeekRpcFrameKind(message);
     ORRERY_ASSERT(kind.ok());
     if (*kind == RpcFrameKind::kRequest && SendByGrpc(to, DecodeRpcRequest(message).value())) return;
