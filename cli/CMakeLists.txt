@@ -23,7 +23,7 @@ orrery_library(orrery_cli
     ctl/local_stop.cc ctl/reconcile_control.cc ctl/reconcile_plan.cc ctl/reconciler.cc
     serve/dev_command.cc serve/dev_security.cc serve/host_command.cc serve/shard_folders.cc
     serve/open_ports.cc serve/redis_command.cc serve/spawn_self.cc serve/store_command.cc serve/this_machine.cc
-    serve/derived_addresses.cc serve/store_settings.cc
+    serve/derived_addresses.cc serve/store_flags.cc serve/store_settings.cc serve/store_shards.cc serve/supervisor.cc
     backup/backup_command.cc backup/embedded_commands.cc backup/job_session.cc backup/location_checks.cc
     backup/reporting.cc
     backup/encryption_command.cc backup/history_commands.cc backup/restore_command.cc feed/watch_command.cc
@@ -49,5 +49,5 @@ install(TARGETS orrery RUNTIME DESTINATION bin)
 orrery_test(orrery_cli_test
   SOURCES
     backup/record_sorter_test.cc cli_test.cc common/moment_test.cc kv/load_test.cc kv/records_test.cc serve/open_ports_test.cc
-    ctl/reconcile_plan_test.cc serve/this_machine_test.cc
+    ctl/reconcile_plan_test.cc serve/store_shards_test.cc serve/this_machine_test.cc
   LIBRARIES orrery_cli)

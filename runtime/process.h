@@ -16,6 +16,13 @@ struct ProcessUsage {
   Duration kernel_cpu{};  ///< The part of `cpu` that was spent in the kernel.
 };
 
+/// How the cores that a process may use were used. Zeros where the host does not measure that.
+struct CoreUsage {
+  uint32_t cores = 0;
+  Duration loop{};  ///< How long the event loop has not been waiting for work, since its start.
+  Duration idle{};  ///< The sum of the cores' idle times, since a fixed moment.
+};
+
 /// The end of a node by its own decision: a write error, corruption, a finished shutdown.
 class Process {
  public:
@@ -31,6 +38,8 @@ class Process {
   virtual void WriteMetrics(MetricsText& /*text*/) const {}
   /// For display only. Call it on the event loop; does not suspend.
   virtual ProcessUsage Usage() { return {}; }
+  /// Call it on the event loop, and only every few seconds, because it reads files of the kernel. Does not suspend.
+  virtual CoreUsage Cores() { return {}; }
 
   /// Begins to sample the CPU time of all threads. kBusy: a profile is being taken. kUnavailable: the host cannot.
   /// Does not suspend.

@@ -36,7 +36,7 @@ orrery_library(orrery_server
     store/space_watch.cc store/traffic/load_meter.cc
     store/leader_handover.cc store/links/link_network.cc store/links/link_table.cc store/replica_sets.cc store/slow_verdict.cc
     store/store_fitness.cc tikv/call_forwarder.cc
-    health/damage_repair.cc health/stop_verdict.cc
+    health/damage_repair.cc health/machines.cc health/stop_verdict.cc store/loop_load.cc
     health/unfinished_work.cc store/damage/replica_comparer.cc store/damage/scrubber.cc
     store/backup/backup_reads.cc store/backup/backup_service.cc store/backup/backup_writes.cc store/backup/pages.cc
     store/backup/fill_sessions.cc
@@ -72,5 +72,6 @@ orrery_test(orrery_store_parts_test
   SOURCES store/raw/read_budget_test.cc store/region_weight_test.cc store/traffic/key_limits_test.cc
     store/traffic/space_saving_test.cc store/links/link_table_test.cc store/slow_verdict_test.cc
     store/access/policy_keeper_test.cc store/addresses/address_verdicts_test.cc health/address_problems_test.cc
+    health/machines_test.cc
     health/diagnosis_test.cc store/addresses/dialer_test.cc tikv/tikv_keys_test.cc store/feed/backlog_index_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_server orrery_sim orrery_storage_testing)

@@ -26,8 +26,6 @@ constexpr std::pair<std::string_view, const char*> kDoorKeys[] = {{"redis_addres
                                                                   {"pd_raw_address", kPdRawDoor},
                                                                   {"pd_v2_address", kPdV2Door}};
 
-constexpr uint64_t kShardMemoryBytesMin = uint64_t{256} << 20;
-
 /// 0 if it is not there.
 uint64_t ReadId(TableReader& reader, std::string_view key) {
   using Limits = std::numeric_limits<int64_t>;

@@ -27,13 +27,6 @@ constexpr uint64_t kLogDiskPart = 16;
 /// The scrub is fast enough to read a full disk in a day.
 constexpr uint64_t kScrubPassSeconds = 86'400;
 
-uint64_t DefaultMemoryLimit(const Machine& machine) {
-  const uint64_t of_machine = machine.memory == 0 ? UINT64_MAX : machine.memory / 4;
-  const uint64_t of_cgroup = machine.cgroup_memory == 0 ? UINT64_MAX : machine.cgroup_memory / 5 * 4;
-  // A control group that is smaller than the machine was sized for its processes.
-  return (of_cgroup < machine.memory ? of_cgroup : of_machine) / machine.stores;
-}
-
 /// Room for the write buffers, a compaction, and what was accepted before the limit was noticed.
 uint64_t DefaultReserve(const Machine& machine) {
   constexpr uint64_t kUsual = uint64_t{2} << 30;
@@ -42,6 +35,13 @@ uint64_t DefaultReserve(const Machine& machine) {
 }
 
 }  // namespace
+
+uint64_t DefaultMemoryLimit(const Machine& machine) {
+  const uint64_t of_machine = machine.memory == 0 ? UINT64_MAX : machine.memory / (machine.is_dedicated ? 2 : 4);
+  const uint64_t of_cgroup = machine.cgroup_memory == 0 ? UINT64_MAX : machine.cgroup_memory / 5 * 4;
+  // A control group that is smaller than the machine was sized for its processes.
+  return (of_cgroup < machine.memory ? of_cgroup : of_machine) / machine.stores;
+}
 
 void FitToMachine(const Machine& machine, const std::set<std::string, std::less<>>& stated, StoreOptions& options) {
   const std::vector<ConfigKnob> knobs = ConfigKnobs(options);

@@ -10,7 +10,6 @@
 #include "server/redis/cluster/door_name.h"
 
 namespace orrery {
-namespace {
 
 Status RaisePort(std::string& address, uint32_t by) {
   if (address.empty()) return Status::Ok();
@@ -23,7 +22,13 @@ Status RaisePort(std::string& address, uint32_t by) {
   return Status::Ok();
 }
 
-}  // namespace
+uint32_t ShardNumberOf(std::string_view address, std::string_view first) {
+  const size_t digits = first.rfind(':') + 1;
+  if (digits == 0 || !address.starts_with(first.substr(0, digits))) return 0;
+  const uint32_t port = ParseDigits<uint16_t>(address.substr(digits)).value_or(0);
+  const uint32_t first_port = ParseDigits<uint16_t>(first.substr(digits)).value_or(UINT16_MAX);
+  return port > first_port && port - first_port < kShardsMax ? port - first_port : 0;
+}
 
 Result<ClusterStore> ShardOf(const ClusterStore& first, uint32_t number) {
   ORRERY_ASSERT(number > 0 && number < first.shards);

@@ -73,6 +73,8 @@ Result<StoreConfig> ClusterConfig::ForStore(StoreId id, StartMode start) const {
   config.stores_data = found->stores_data;
   config.options = options;
   config.options.memory_bytes /= found->shards;
+  config.declared.shards = found->shards;
+  config.declared.shard = found->shard;
   config.placement = placement;
   for (const auto& [label, value] : found->labels) config.placement.labels[label] = value;
   return config;

@@ -175,6 +175,8 @@ struct StoreDeclaration {
   bool is_encrypted = false;  ///< Its data directory is.
   StoreOrigin origin = {};
   bool insists = false;  ///< The operator has said that a new directory replaces this id's, whatever its origin.
+  uint32_t shards = 1;   ///< The number of shards that start and stop together on its machine.
+  uint32_t shard = 0;    ///< Which of them it is.
 };
 
 /// How a running store opens connections by address instead of by id.

@@ -45,6 +45,9 @@ struct RegionLoad {
   friend bool operator==(const RegionLoad&, const RegionLoad&) = default;
 };
 
+/// An event loop that is so busy makes its requests queue.
+inline constexpr uint32_t kFullLoopPercent = 80;
+
 struct StoreReport {
   StoreLife life;
   uint64_t capacity_bytes = 0;  ///< What it holds, plus `free_bytes`. Zero: not known.
@@ -60,6 +63,7 @@ struct StoreReport {
   bool refilling = false;
   /// Other stores cannot connect to it, or it is empty and they have not tried yet. It gets no new replicas.
   bool address_in_doubt = false;
+  bool loop_full = false;  ///< Its event loop has lately been busy for kFullLoopPercent of the time or more.
 
   friend bool operator==(const StoreReport&, const StoreReport&) = default;
 };

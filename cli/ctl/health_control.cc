@@ -21,6 +21,7 @@
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/runtime.h"
 #include "server/health/diagnosis.h"
+#include "server/health/machines.h"
 #include "server/health/setting_differences.h"
 #include "server/page/survey_json.h"
 #include "server/store_config.h"
@@ -48,11 +49,11 @@ Result<ClusterFindings> SurveyWithStore(Session& session, StoreId store) {
   return Status(StatusCode::kNotFound, "store " + ToString(store) + " is not known");
 }
 
-/// A store that is listed with shards stands for all that `orrery host` stops with it.
-std::vector<StoreId> StoppingWith(const ClusterConfig& cluster, StoreId store) {
-  std::vector<StoreId> stores = {store};
+/// A first shard stands for its further ones. If it is listed with shards, it stands for all that `orrery host` stops.
+std::vector<StoreId> StoppingWith(const ClusterConfig& cluster, const ClusterFindings& findings, StoreId store) {
   const ClusterStore* const first = cluster.Find(store);
-  if (first == nullptr || first->shards == 1 || first->shard > 0) return stores;
+  if (first == nullptr || first->shards == 1 || first->shard > 0) return WithItsShards(findings, store);
+  std::vector<StoreId> stores = {store};
   for (const ClusterStore& other : cluster.stores) {
     const auto host = other.labels.find("host");
     if (&other != first && host != other.labels.end() && host->second == first->labels.at("host"))
@@ -110,13 +111,7 @@ Status CheckCanStop(Session& session, HealthArguments& arguments) {
   std::vector<std::string> obstacles;
   while (!named.is_removed) {
     ORRERY_ASSIGN_OR_RETURN(const ClusterFindings findings, SurveyWithStore(session, store));
-    obstacles.clear();
-    for (const StoreId each : StoppingWith(session.cluster, store)) {
-      for (const std::string& obstacle : ObstaclesToStopping(findings, each)) {
-        obstacles.push_back(each == store ? obstacle
-                                          : fmt::format("its host also runs store {}: {}", each.value(), obstacle));
-      }
-    }
+    obstacles = ObstaclesToStoppingAll(findings, StoppingWith(session.cluster, findings, store));
     if (obstacles.empty() || !arguments.wait || !PauseBeforeNextSurvey(session)) break;
   }
   arguments.exit_code = obstacles.empty() ? kExitOk : kExitRefused;
@@ -186,9 +181,8 @@ Status AskAllForMaintenance(Session& session, const std::vector<StoreId>& stores
 /// As StoppingWith, without the other stores of the machine that the cluster does not have. To begin a maintenance,
 /// those that are known to be down are left out too, since they lead nothing. Suspends.
 Result<std::vector<StoreId>> StoresToMaintain(Session& session, StoreId store, bool begins) {
-  std::vector<StoreId> stores = StoppingWith(session.cluster, store);
-  if (stores.size() == 1 && session.cluster.Find(store) != nullptr) return stores;
   ORRERY_ASSIGN_OR_RETURN(const ClusterFindings findings, SurveyWithStore(session, store));
+  std::vector<StoreId> stores = StoppingWith(session.cluster, findings, store);
   std::erase_if(stores, [&](StoreId other) {
     const StoreFindings* const found = findings.Find(other);
     if (other == store || (found != nullptr && found->reached.ok())) return false;

@@ -13,6 +13,7 @@
 #include "cli/common/session.h"
 #include "cli/ctl/reconciler.h"
 #include "cli/serve/store_settings.h"
+#include "server/shards.h"
 #include "server/store/settings/own_settings.h"
 
 namespace orrery::cli {
@@ -102,6 +103,9 @@ void AddReconcileCommand(CLI::App& control, Action& action) {
   command->add_option("--stores", arguments->stores.count, "How many stores are wanted")
       ->required()
       ->check(CLI::Range(1, 1000));
+  command->add_option("--shards", arguments->stores.shards, "How many shards each of them runs")
+      ->check(CLI::Range(1U, kShardsMax))
+      ->capture_default_str();
   command->add_option("--set", arguments->settings, "A setting that the stores get; may be repeated")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false);

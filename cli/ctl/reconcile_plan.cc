@@ -25,10 +25,19 @@ bool IsEmptied(const NumberedStore& store) {
 Status CheckNoneMissing(const WantedStores& wanted, const Observation& seen) {
   std::vector<std::string> missing;
   uint32_t needed = 0;
+  uint32_t shards = wanted.shards;
   for (const NumberedStore& store : seen.stores) {
-    if (store.number < wanted.count || IsEmptied(store)) continue;
+    if (store.IsWanted(wanted) || IsEmptied(store)) continue;
+    shards = std::max(shards, store.shard + 1);
+    if (store.shard > 0) continue;
     missing.push_back(wanted.AddressOf(store.number));
     needed = std::max(needed, store.number + 1);
+  }
+  if (shards > wanted.shards) {
+    return {StatusCode::kConflict,
+            fmt::format("the cluster has stores with {0} shards: install it with {0} shards instead "
+                        "of {1}, and lower the number afterwards",
+                        shards, wanted.shards)};
   }
   if (missing.empty()) return Status::Ok();
   return {StatusCode::kConflict, fmt::format("the cluster also has stores at {}: install it with {} stores instead of "
@@ -55,7 +64,7 @@ ReconcilePlan PlanServing(ReconcileStep step, const WantedStores& wanted, const 
   std::vector<std::string> awaited;
   for (const NumberedStore& store : seen.stores) {
     const bool is_draining = store.condition == StoreCondition::kDraining;
-    if (store.number < wanted.count) {
+    if (store.IsWanted(wanted)) {
       if (is_draining) plan.keep.push_back(store.id);
     } else if (!IsEmptied(store)) {
       if (!is_draining) plan.drain.push_back(store.id);
@@ -63,8 +72,12 @@ ReconcilePlan PlanServing(ReconcileStep step, const WantedStores& wanted, const 
                                     store.holds_driver ? ", and is a member of the placement driver" : ""));
     } else if (step == ReconcileStep::kAfter) {
       // A store that is removed while it runs would join again under a new id.
-      if (seen.knows_names && std::ranges::count(seen.surplus, store.number) == 0) {
+      const bool keeps_machine = store.number < wanted.count;
+      if (keeps_machine ? store.is_switched_off
+                        : seen.knows_names && std::ranges::count(seen.surplus, store.number) == 0) {
         plan.remove.push_back(store.id);
+      } else if (keeps_machine) {
+        awaited.push_back(fmt::format("store {} may still run as shard {}", store.id.value(), store.shard));
       } else {
         awaited.push_back(fmt::format("the name of store {} may still exist", store.id.value()));
       }
@@ -75,7 +88,7 @@ ReconcilePlan PlanServing(ReconcileStep step, const WantedStores& wanted, const 
   plan.is_done = awaited.empty();
   for (const NumberedStore& store : seen.stores) {
     const bool is_away = store.condition == StoreCondition::kSilent || store.condition == StoreCondition::kDown;
-    if (is_away && !plan.is_done) awaited.push_back(wanted.AddressOf(store.number) + " is down");
+    if (is_away && store.shard == 0 && !plan.is_done) awaited.push_back(wanted.AddressOf(store.number) + " is down");
   }
   plan.note = fmt::format("{}", fmt::join(awaited, "; "));
   return plan;

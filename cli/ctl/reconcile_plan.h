@@ -17,6 +17,7 @@ namespace orrery::cli {
 struct WantedStores {
   std::string pattern;  ///< An address with its port, in which "{}" stands for the number.
   uint32_t count = 0;
+  uint32_t shards = 1;  ///< Of each, on the ports that follow its own.
 
   std::string AddressOf(uint32_t number) const;
   /// Returns nullopt if `address` is not of the series.
@@ -37,7 +38,11 @@ struct NumberedStore {
   StoreId id;
   StoreCondition condition = StoreCondition::kUnknown;  ///< Only a serving cluster tells this and the rest.
   uint32_t replicas = 0;
-  bool holds_driver = false;  ///< It is a member of the placement driver.
+  bool holds_driver = false;     ///< It is a member of the placement driver.
+  uint32_t shard = 0;            ///< Above 0: it is a further shard of the store with that number.
+  bool is_switched_off = false;  ///< Its first shard has said that the machine runs too few shards to include it.
+
+  bool IsWanted(const WantedStores& wanted) const { return number < wanted.count && shard < wanted.shards; }
 };
 
 /// One look at a cluster and at its names.

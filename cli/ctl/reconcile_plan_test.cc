@@ -83,5 +83,20 @@ TEST_CASE("Reconcile: a store is removed once it is empty, and a working name se
   CHECK(PlanForThree(kAfter, seen).remove.empty());
 }
 
+TEST_CASE("Reconcile: a surplus shard is drained, and removed only once its machine runs without it") {
+  Observation seen = FiveStores(kServing);
+  seen.stores.resize(3);
+  seen.stores.push_back({.number = 1, .id = StoreId(9), .condition = StoreCondition::kUp, .replicas = 2, .shard = 1});
+  CHECK(PlanReconciling(kBefore, {.pattern = "db-{}:7700", .count = 3, .shards = 2}, seen, false).is_done);
+  CHECK(PlanForThree(kInstall, seen).refusal.message().find("with 2 shards") != std::string::npos);
+  CHECK(PlanForThree(kBefore, seen).drain == std::vector{StoreId(9)});
+  seen.stores.back().condition = StoreCondition::kDraining;
+  seen.stores.back().replicas = 0;
+  CHECK(PlanForThree(kBefore, seen).is_done);
+  CHECK(PlanForThree(kAfter, seen).remove.empty());
+  seen.stores.back().is_switched_off = true;
+  CHECK(PlanForThree(kAfter, seen).remove == std::vector{StoreId(9)});
+}
+
 }  // namespace
 }  // namespace orrery::cli

@@ -9,6 +9,7 @@
 
 #include "api/access/access_denied.h"
 #include "api/kv_api.h"
+#include "api/pd/labels.h"
 #include "cli/common/output.h"
 #include "client/caller.h"
 #include "runtime/address_book.h"
@@ -19,6 +20,7 @@
 #include "runtime/fiber/task_group.h"
 #include "runtime/runtime.h"
 #include "server/join/founding.h"
+#include "server/shards.h"
 
 namespace orrery::cli {
 namespace {
@@ -62,10 +64,11 @@ bool LookUp(Runtime& runtime, joining::Dialer& dialer, const WantedStores& wante
   return denied == numbers.size();
 }
 
-uint64_t SurplusReplicas(const WantedStores& wanted, const Observation& seen) {
-  uint64_t replicas = 0;
-  for (const NumberedStore& store : seen.stores) replicas += store.number < wanted.count ? 0 : store.replicas;
-  return replicas;
+/// Counts the surplus stores and their replicas. The number falls as long as there is progress.
+uint64_t CountSurplus(const WantedStores& wanted, const Observation& seen) {
+  uint64_t surplus = 0;
+  for (const NumberedStore& store : seen.stores) surplus += store.IsWanted(wanted) ? 0 : 1 + store.replicas;
+  return surplus;
 }
 
 /// Returns a value other than `value` that a running store has for a setting, if there is one.
@@ -94,7 +97,7 @@ bool AreAllNamesDenied(Runtime& runtime, joining::Dialer& dialer, const WantedSt
 Status Reconciler::Run() {
   Deadline until = Deadline::After(runtime_.clock.Now(), goal_.patience);
   Instant not_down_at = runtime_.clock.Now();
-  uint64_t fewest_replicas = UINT64_MAX;
+  uint64_t least_surplus = UINT64_MAX;
   std::string said;
   // Progress extends the time, so the attempt keeps the deadline itself.
   return Retry(runtime_, Backoff::Every(kLookAgainAfter), Deadline::Never(), [&]() -> NextTry {
@@ -109,9 +112,9 @@ Status Reconciler::Run() {
     const std::string note = done.ok() ? plan.note : std::string(done.message());
     if (std::exchange(said, note) != note && !note.empty()) Say(note);
     if (done.ok() && plan.is_done) return Status::Ok();
-    const uint64_t replicas = SurplusReplicas(goal_.stores, seen);
-    if (seen.state == ClusterState::kServing && replicas < fewest_replicas) {
-      fewest_replicas = replicas;
+    const uint64_t surplus = CountSurplus(goal_.stores, seen);
+    if (seen.state == ClusterState::kServing && surplus < least_surplus) {
+      least_surplus = surplus;
       until = Deadline::After(now, goal_.patience);
     }
     const Status late(StatusCode::kTimeout, note);
@@ -167,6 +170,7 @@ Status Reconciler::AskStores(ClusterId cluster, const std::vector<StoreAddress>&
   seen.state = overview.ok() ? ClusterState::kServing : ClusterState::kDown;
   if (overview.ok()) {
     for (const StoreOverview& one : overview->stores) add(one.store, one.address, one.condition(), one.replicas);
+    ORRERY_RETURN_IF_ERROR(AddShards(*overview, seen));
     ORRERY_ASSIGN_OR_RETURN(const MembersResponse driver, Decode<MembersResponse>(*members));
     for (NumberedStore& store : seen.stores)
       store.holds_driver = std::ranges::count(driver.members, store.id, &Member::store) > 0;
@@ -176,6 +180,36 @@ Status Reconciler::AskStores(ClusterId cluster, const std::vector<StoreAddress>&
       Caller(line.runtime, line.rpc).CallOnce(asked.front(), {KvMethod::kRegions, Encode(RegionsRequest())}, Soon());
   const RegionsResponse known = Decode<RegionsResponse>(local.payload).value_or(RegionsResponse());
   for (const StoreAddress& one : known.stores) add(one.store, one.address, StoreCondition::kUnknown, 0);
+  return Status::Ok();
+}
+
+/// Adds the stores that have the address and the label of a further shard, and counts them no longer as others.
+Status Reconciler::AddShards(const PdOverview& overview, Observation& seen) {
+  const WantedStores& wanted = goal_.stores;
+  std::optional<ClusterFindings> findings;
+  for (const StoreOverview& store : overview.stores) {
+    if (store.condition() == StoreCondition::kTombstone || wanted.NumberOf(store.address)) continue;
+    const Result<Bytes> answer = pd_->Ask(PdAdminMethod::kShowStore, EncodePd(store.store.value()), Soon());
+    Result<StoreDetail> detail = answer.ok() ? DecodePd<StoreDetail>(*answer) : answer.status();
+    // A plan must not rest on a part of the list.
+    if (!detail.ok()) seen.state = ClusterState::kDown;
+    if (!detail.ok()) return IsAccessDenied(detail.status()) ? detail.status() : Status::Ok();
+    const uint32_t shard = ParseDigits<uint32_t>(detail->labels[kShardLabel]).value_or(0);
+    const std::string first =
+        store.address.substr(0, store.address.rfind(':')) + wanted.pattern.substr(wanted.pattern.rfind(':'));
+    const std::optional<uint32_t> number = wanted.NumberOf(first);
+    if (!number || shard == 0 || ShardNumberOf(store.address, first) != shard) continue;
+    NumberedStore found{*number, store.store, store.condition(), store.replicas};
+    found.shard = shard;
+    if (goal_.step == ReconcileStep::kAfter && !found.IsWanted(wanted)) {
+      if (!findings) findings = Survey();
+      found.is_switched_off = std::ranges::any_of(findings->stores, [&](const StoreFindings& other) {
+        return other.overview.address == first && other.activity() != nullptr && other.activity()->shards() <= shard;
+      });
+    }
+    seen.stores.push_back(found);
+    --seen.other_stores;
+  }
   return Status::Ok();
 }
 

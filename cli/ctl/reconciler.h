@@ -38,6 +38,7 @@ class Reconciler {
  private:
   Result<Observation> Observe();
   Status AskStores(ClusterId cluster, const std::vector<StoreAddress>& answering, Observation& seen);
+  Status AddShards(const PdOverview& overview, Observation& seen);
   Status CarryOut(const ReconcilePlan& plan);
   Status CheckFits(const Observation& seen);
   Status Found();

@@ -38,6 +38,14 @@ ShardFolder LookAtShardFolder(const std::filesystem::path& folder) {
   return PathExists(folder.parent_path() / kStoreIdentFile) ? ShardFolder::kNew : ShardFolder::kAwaitsFirst;
 }
 
+uint32_t CountShards(const std::filesystem::path& first) {
+  for (uint32_t number = kShardsMax - 1; number > 0; --number) {
+    const std::filesystem::path folder = first / (std::string(kShardFolderPrefix) + std::to_string(number));
+    if (PathExists(folder / kStoreIdentFile) || PathExists(MarkOfShardFolder(folder))) return number + 1;
+  }
+  return 1;
+}
+
 std::vector<std::filesystem::path> UnusedShardFolders(const std::filesystem::path& first, uint32_t shards) {
   std::vector<std::filesystem::path> unused;
   for (uint32_t number = shards; number < kShardsMax; ++number) {

@@ -19,6 +19,8 @@ enum class ShardFolder {
 ShardFolder LookAtShardFolder(const std::filesystem::path& folder);
 std::filesystem::path MarkOfShardFolder(const std::filesystem::path& folder);
 
+/// One more than the highest number of a shard that `first` has had.
+uint32_t CountShards(const std::filesystem::path& first);
 /// Those in `first` with data, from shard number `shards` on.
 std::vector<std::filesystem::path> UnusedShardFolders(const std::filesystem::path& first, uint32_t shards);
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,15 @@ struct LogArguments {
   std::string slow_path;
   std::string level = "info";
   std::string format = "text";
+};
+
+/// The flags with which one command runs several shards.
+struct ShardArguments {
+  std::string count;  ///< A number, or "auto".
+  /// Set only in the processes that --shards starts, where `count` is a number.
+  std::optional<uint32_t> number;
+  /// The command line for those processes, without --shards, --id and --new.
+  std::vector<std::string> words;
 };
 
 /// The command line of `orrery store` and `orrery pd`. An empty string means that the flag was not given.
@@ -44,6 +54,7 @@ struct StoreArguments {
   LogArguments log;
   bool heap_profile = false;
   uint32_t share = 0;  ///< 0: not given.
+  ShardArguments shards;
 };
 
 }  // namespace orrery::cli

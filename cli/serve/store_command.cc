@@ -10,19 +10,19 @@
 
 #include "api/pd/labels.h"
 #include "cli/common/certificate_files.h"
-#include "cli/common/checks.h"
 #include "cli/common/cluster_file.h"
 #include "cli/common/commands.h"
 #include "cli/common/descriptors.h"
 #include "cli/common/exit_code.h"
 #include "cli/common/input_file.h"
-#include "cli/common/key_flags.h"
-#include "cli/common/log_options.h"
 #include "cli/common/output.h"
 #include "cli/common/real_dialer.h"
 #include "cli/serve/derived_addresses.h"
 #include "cli/serve/open_ports.h"
+#include "cli/serve/store_flags.h"
 #include "cli/serve/store_settings.h"
+#include "cli/serve/store_shards.h"
+#include "cli/serve/supervisor.h"
 #include "cli/serve/this_machine.h"
 #include "runtime/real/net/frame.h"
 #include "runtime/real/os_encryption.h"
@@ -81,6 +81,9 @@ Result<StoreConfig> ConfigOf(ClusterConfig cluster, const StoreArguments& argume
   if (Joins(arguments)) {
     config.declared.origin = {.kind = StoreOrigin::Kind::kJoined};
     config.declared.insists = arguments.insists;
+    config.declared.shard = arguments.shards.number.value_or(0);
+    config.declared.shards = arguments.shards.number ? static_cast<uint32_t>(std::stoi(arguments.shards.count)) : 1;
+    config.options.memory_bytes /= config.declared.shards;
   }
   if (!arguments.address.empty()) config.address = arguments.address;
   if (!arguments.status_address.empty()) config.status_address = arguments.status_address;
@@ -182,6 +185,12 @@ void ListenApart(const std::string& listen_address, const StoreConfig& config, c
   if (is_advertised(config.status_address)) listen_here(config.status_address);
 }
 
+/// Where the store listens for what it advertises as `address`.
+const std::string& LocalAddressOf(const std::string& address, const RealOptions& options) {
+  const auto instead = options.listen_instead.find(address);
+  return instead == options.listen_instead.end() ? address : instead->second;
+}
+
 /// For a store that the cluster file lists without all of its addresses, or not at all. Returns whether the TiKV
 /// address is to be remembered.
 Result<bool> DeriveAddresses(const ClusterConfig& cluster, const StoreArguments& arguments,
@@ -207,10 +216,12 @@ Result<bool> DeriveAddresses(const ClusterConfig& cluster, const StoreArguments&
 /// How many stores share this machine: those with the same label `host`, unless --share says otherwise.
 uint32_t StoresOnHost(const ClusterConfig& cluster, const StoreConfig& config, const StoreArguments& arguments) {
   const auto host = config.placement.labels.find("host");
-  if (arguments.share != 0 || host == config.placement.labels.end()) return std::max(arguments.share, 1U);
-  return 1 + static_cast<uint32_t>(std::ranges::count_if(cluster.stores, [&](const ClusterStore& other) {
-           return other.id != config.store && other.labels.contains("host") && other.labels.at("host") == host->second;
-         }));
+  if (arguments.share != 0) return arguments.share;
+  if (host == config.placement.labels.end()) return config.declared.shards;
+  const auto others = std::ranges::count_if(cluster.stores, [&](const ClusterStore& other) {
+    return other.id != config.store && other.labels.contains("host") && other.labels.at("host") == host->second;
+  });
+  return std::max(config.declared.shards, 1 + static_cast<uint32_t>(others));
 }
 
 /// Of the client that DuplicateSearch asks with.
@@ -269,16 +280,16 @@ Status RunStoreOnce(const StoreSettings& settings, StartSequence& sequence) {
   ORRERY_ASSIGN_OR_RETURN(const bool lacks_tikv_address,
                           DeriveAddresses(cluster, arguments, options.data_directory, config));
   if (!listen_address.empty()) ListenApart(listen_address, config, arguments, options);
-  if (const ClusterStore* listed = cluster.Find(config.store); listed != nullptr && listed->shards > 1) {
-    for (const auto& [door, address] : config.doors) {
-      if (IsRedisDoor(door)) options.shared_addresses.insert(address);
-    }
+  for (const auto& [door, address] : config.doors) {
+    if (config.declared.shards > 1 && IsRedisDoor(door))
+      options.shared_addresses.insert(LocalAddressOf(address, options));
   }
   options.tls = ClientTlsOptions(config);
   // The memory limit sizes the network's pool, and measuring the disk needs the directory.
   ORRERY_RETURN_IF_ERROR(DirectoryLock::Take(options.data_directory).status());
-  FitToMachine(ThisMachine(options.data_directory, StoresOnHost(cluster, config, arguments)), cluster.stated_knobs,
-               config.options);
+  Machine machine = ThisMachine(options.data_directory, StoresOnHost(cluster, config, arguments));
+  machine.is_dedicated = arguments.shards.number.has_value();
+  FitToMachine(machine, cluster.stated_knobs, config.options);
   if (const uint64_t limit = config.options.memory_bytes; limit != 0) {
     // Each has a buffer of 16 KiB.
     options.network.connections_max = std::min<size_t>(options.network.connections_max, limit / (64 << 10));
@@ -289,6 +300,9 @@ Status RunStoreOnce(const StoreSettings& settings, StartSequence& sequence) {
   TuneAllocator(config.options.memory_bytes);
   if (!IsOptimized()) ORRERY_LOG(process->runtime().log, LogLevel::kWarn, "store", "{}", kUnoptimizedWarning);
   WarnOfOpenPorts(process->runtime().log, config, options);
+  for (const std::string& warning : UnservedShardWarnings(options.data_directory, config.declared.shards)) {
+    if (config.declared.shards == 1) ORRERY_LOG(process->runtime().log, LogLevel::kWarn, "store", "{}", warning);
+  }
   if (lacks_tikv_address) ORRERY_RETURN_IF_ERROR(RememberTikvAddress(config, options.data_directory));
   ORRERY_ASSIGN_OR_RETURN(Runtime* const client, process->AddClient(SearchOptions(cluster, config.store)));
   config.dialing = DialingOf(settings, *process);
@@ -347,9 +361,8 @@ Result<RealOptions> JoiningProcessOptions(const StoreSettings& settings, StoreCo
 Status CheckDoorsAreFree(const StoreConfig& config, const RealOptions& options) {
   boost::asio::io_context io;
   for (const auto& [protocol, address] : config.doors) {
-    const auto instead = options.listen_instead.find(address);
-    const Status is_free =
-        BindAndListen(io, instead == options.listen_instead.end() ? address : instead->second).status();
+    const bool is_shared = config.declared.shards > 1 && IsRedisDoor(protocol);
+    const Status is_free = BindAndListen(io, LocalAddressOf(address, options), is_shared).status();
     if (is_free.ok()) continue;
     return {is_free.code(), is_free.reason(),
             fmt::format("{}: free that port, or give {} another address{}", is_free.message(), OptionOfDoor(protocol),
@@ -425,113 +438,37 @@ Status RunStore(const StoreArguments& given, uint64_t& id) {
   }
 }
 
+/// Runs the store, or its shards. Returns the exit code unless there is an error. `id` is set once it is known.
+Result<int> RunStoreOrShards(const StoreArguments& given, uint64_t& id) {
+  if (!given.shards.number) {
+    ORRERY_ASSIGN_OR_RETURN(const StoreSettings settings, LoadStoreSettings(given));
+    ORRERY_ASSIGN_OR_RETURN(const uint32_t shards, WantedShards(settings));
+    if (shards > 1) return RunShards(given, shards);
+  }
+  if (given.heap_profile) ORRERY_RETURN_IF_ERROR(RestartWithHeapSampling());
+  ORRERY_RETURN_IF_ERROR(RunStore(given, id));
+  return static_cast<int>(kExitOk);
+}
+
 int RunStoreCommand(const StoreArguments& arguments) {
   uint64_t id = arguments.id;
-  Status status = arguments.heap_profile ? RestartWithHeapSampling() : Status::Ok();
-  if (status.ok()) status = RunStore(arguments, id);
-  if (!status.ok()) Print(stderr, "orrery: store{}: {}\n", id == 0 ? "" : fmt::format(" {}", id), status.ToString());
+  const Result<int> code = RunStoreOrShards(arguments, id);
+  if (code.ok()) return *code;
+  const Status& status = code.status();
+  Print(stderr, "orrery: store{}: {}\n", id == 0 ? "" : fmt::format(" {}", id), status.ToString());
   // An address that the machine lacks may come later, but at a first start by hand it is a mistake.
   if (status.code() == StatusCode::kUnavailable && arguments.is_new) return kExitUsage;
   // What is not found here is a store's data: the start is refused.
   return status.code() == StatusCode::kNotFound ? static_cast<int>(kExitRefused) : ExitCodeOf(status);
 }
 
-/// For CLI11's check(): as `check`, or the word that closes the port.
-CLI::Validator OrNone(const CLI::Validator& check) {
-  return {[check](const std::string& word) { return word == kNoAddress ? std::string() : check(word); },
-          "HOST:PORT|none"};
-}
-
-void AddJoinOptions(CLI::App& command, StoreArguments& arguments) {
-  command
-      .add_option("--join", arguments.join,
-                  "Stores of the cluster, instead of a cluster file and an id; may include this one (ORRERY_JOIN)")
-      ->type_name("HOST[:PORT],...")
-      ->check(NotEmptyCheck());
-  command
-      .add_option("--advertise", arguments.advertise,
-                  "Where others reach this machine; all its ports follow from it (ORRERY_ADVERTISE)")
-      ->type_name("HOST[:PORT]")
-      ->check(NotEmptyCheck())
-      ->excludes("--address");
-  command
-      .add_option("--advertise-clients", arguments.client_host,
-                  "The name that Redis and TiKV clients are told instead (ORRERY_ADVERTISE_CLIENTS)")
-      ->type_name("HOST")
-      ->check(NotEmptyCheck());
-  command
-      .add_option("--certificates", arguments.certificates,
-                  "Speak TLS on all ports, with the files of `orrery cert` in this directory (ORRERY_CERTIFICATES)")
-      ->type_name("DIR")
-      ->check(NotEmptyCheck());
-  command.add_option("--set", arguments.settings, "Set a key of the cluster file; may be repeated (ORRERY_SET)")
-      ->type_name("KEY=VALUE")
-      ->allow_extra_args(false);
-  command.add_flag("--rejoin", arguments.rejoins,
-                   "If this store was removed, set its data aside and join with a new id (ORRERY_REJOIN)");
-}
-
-void AddClientAddressOptions(CLI::App& command, Doors& addresses) {
-  command
-      .add_option("--tikv-address", addresses[kTikvDoor],
-                  "host:port for TiKV clients; chosen automatically if only other stores have a tikv_address")
-      ->check(OrNone(AddressCheck()));
-  command.add_option("--redis-address", addresses[kRedisDoor], "Overrides redis_address in the configuration")
-      ->check(OrNone(ListenCheck()));
-  command.add_option("--pd-address", addresses[kPdDoor], "Overrides pd_address in the configuration")
-      ->check(OrNone(AddressCheck()));
-  command.add_option("--pd-raw-address", addresses[kPdRawDoor], "Overrides pd_raw_address in the configuration")
-      ->check(OrNone(AddressCheck()));
-  command.add_option("--pd-v2-address", addresses[kPdV2Door], "Overrides pd_v2_address in the configuration")
-      ->check(OrNone(AddressCheck()));
-}
-
 void AddProcessCommand(CLI::App& app, Action& action, const char* name, const char* help, bool only_pd) {
   const auto arguments = std::make_shared<StoreArguments>();
   arguments->only_pd = only_pd;
   CLI::App* store = app.add_subcommand(name, help);
-  arguments->config_path = DefaultClusterFile();
-  store->add_option("-c,--config", arguments->config_path, "The cluster file (default: ORRERY_CONFIG)")
-      ->capture_default_str();
-  store->add_option("--id", arguments->id, "Id of this store; required without --join")->check(StoreIdCheck());
-  store->add_flag("--new", arguments->is_new, "Create the data directory; without this flag, an empty one is an error");
-  store
-      ->add_option("--new-if", arguments->new_marker, "As --new if this file exists; it is removed once the store does")
-      ->type_name("FILE")
-      ->check(NotEmptyCheck());
-  store
-      ->add_option("--address", arguments->address,
-                   "Advertised host:port, for a store that has moved or is not in the configuration")
-      ->check(AddressCheck());
-  store
-      ->add_option("--listen-address", arguments->listen_address,
-                   "host:port to listen on, if it differs from the advertised address")
-      ->check(ListenCheck());
-  store->add_option("--label", arguments->labels, "NAME=VALUE, such as zone=a, rack=3 or host=db1; may be repeated");
-  store
-      ->add_option(
-          "--status-address", arguments->status_address,
-          "host:port for HTTP: /health, /ready, /status and /metrics; overrides status_address in the configuration")
-      ->check(OrNone(ListenCheck()));
-  AddClientAddressOptions(*store, arguments->client_addresses);
-  store->add_option("--data-dir", arguments->data_directory, "Overrides data_dir in the configuration");
-  if (!only_pd) AddJoinOptions(*store, *arguments);
-  AddKeyFlags(*store, arguments->keys);
-  store->add_option("--log-file", arguments->log.path, "Log to this file instead of standard error; SIGHUP reopens it");
-  store->add_option("--slow-log-file", arguments->log.slow_path,
-                    "Log slow requests to this file instead; SIGHUP reopens it");
-  store->add_flag("--heap-profile", arguments->heap_profile, "Sample allocations for /debug/pprof/heap");
-  AddLogOptions(*store, arguments->log.level, arguments->log.format);
-  store
-      ->add_option(
-          "--share", arguments->share,
-          "Number of stores that share this machine's memory and disk; default: those with the same host label")
-      ->check(CLI::Range(1, 1024));
+  AddStoreFlags(*store, *arguments);
   store->callback([arguments, store, &action] {
-    arguments->has_config_flag = store->count("--config") > 0;
-    if (arguments->id == 0 && !Joins(*arguments)) {
-      throw CLI::ValidationError(arguments->only_pd ? "--id is required" : "--id is required, unless --join is given");
-    }
+    FinishStoreFlags(*store, *arguments);
     action = [arguments] { return RunStoreCommand(*arguments); };
   });
 }

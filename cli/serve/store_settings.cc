@@ -14,6 +14,7 @@
 #include "cli/common/endpoints.h"
 #include "cli/common/environment.h"
 #include "cli/common/input_file.h"
+#include "cli/serve/store_shards.h"
 #include "runtime/base/user_text.h"
 #include "server/redis/cluster/door_name.h"
 #include "server/setting_scopes.h"
@@ -42,6 +43,10 @@ Status ReadEnvironment(StoreArguments& arguments) {
   fill(arguments.listen_address, "ORRERY_LISTEN_ADDRESS");
   if (const std::string& local = arguments.listen_address; !local.empty() && !WrongAddress(local).empty()) {
     return WrongSetting("ORRERY_LISTEN_ADDRESS: " + WrongAddress(local));
+  }
+  fill(arguments.shards.count, "ORRERY_SHARDS");
+  if (!arguments.shards.count.empty() && !WrongShards(arguments.shards.count).empty()) {
+    return WrongSetting("ORRERY_SHARDS: " + WrongShards(arguments.shards.count));
   }
   const std::vector<std::string> settings = ReadList(EnvironmentValue("ORRERY_SET"), ";\n");
   arguments.settings.insert(arguments.settings.begin(), settings.begin(), settings.end());
@@ -206,10 +211,25 @@ void CompleteEncryption(const encryption::KeySource& keys, toml::table& root) {
   if (!keys.command.empty()) section.insert("key_command", keys.command);
 }
 
+/// Gives the store's table in the cluster file the value of --shards, so that the parser lists the further shards.
+Status ListShards(const StoreArguments& arguments, toml::table& root) {
+  for (toml::node& store : *root["store"].as_array()) {
+    if (store.at_path("id").value_or(uint64_t{0}) != arguments.id) continue;
+    if (store.at_path("shards").value_or(1) > 1) {
+      return WrongSetting(
+          "--shards: the cluster file sets shards for this store: use `orrery host`, or remove that key");
+    }
+    store.as_table()->insert_or_assign("shards", std::stoi(arguments.shards.count));
+    return Status::Ok();
+  }
+  return WrongSetting("--shards needs --join, or a store that the cluster file lists");
+}
+
 /// `root` is the cluster file, which is valid by itself, or empty.
 Result<ClusterConfig> Configure(toml::table& root, const StoreArguments& arguments, bool joins) {
   const bool has_file = !root.empty();
   if (joins) AddStandIn(arguments, root);
+  if (!joins && arguments.shards.number) ORRERY_RETURN_IF_ERROR(ListShards(arguments, root));
   if (!arguments.certificates.empty()) {
     SectionOf(root, "cluster_tls").insert_or_assign("directory", arguments.certificates);
     SectionOf(root, "tls").insert_or_assign("directory", arguments.certificates);
@@ -226,6 +246,8 @@ Result<ClusterConfig> Configure(toml::table& root, const StoreArguments& argumen
   const std::string_view message = cluster.status().message();
   const size_t place_end = message.find(": ");
   const std::string what(place_end == std::string_view::npos ? message : message.substr(place_end + 2));
+  if (const std::string_view key = "store.shards"; what.starts_with(key))
+    return WrongSetting("--shards" + what.substr(key.size()));
   return WrongSetting("--set " + what + (what.ends_with("unknown key") ? "; see docs/reference/configuration.md" : ""));
 }
 
@@ -285,7 +307,8 @@ Result<StoreSettings> LoadStoreSettings(const StoreArguments& given) {
   } else if (given.rejoins) {
     return WrongSetting("--rejoin needs --join: a store of a cluster file gets a new id through --id and --new");
   }
-  if (!joins && arguments.settings.empty() && arguments.certificates.empty()) return settings;
+  if (!joins && arguments.settings.empty() && arguments.certificates.empty() && !arguments.shards.number)
+    return settings;
   toml::table root;
   if (has_file) {
     ORRERY_ASSIGN_OR_RETURN(const std::string text, ReadTextFile(given.config_path));
@@ -296,6 +319,7 @@ Result<StoreSettings> LoadStoreSettings(const StoreArguments& given) {
     placement.derives_pd_members = true;
     placement.pd_members = PdMembersFor(placement.replicas);
   }
+  if (arguments.shards.number) ORRERY_RETURN_IF_ERROR(BecomeShard(settings));
   return settings;
 }
 

@@ -28,15 +28,20 @@ uint64_t CgroupMemoryLimit(const std::string& membership, const std::string& roo
   return lowest == UINT64_MAX ? 0 : lowest;
 }
 
+Machine ThisMachinesMemory(uint32_t stores) {
+  const int64_t pages = std::max<int64_t>(0, sysconf(_SC_PHYS_PAGES));
+  return {.memory = static_cast<uint64_t>(pages * sysconf(_SC_PAGESIZE)),
+          .cgroup_memory = CgroupMemoryLimit("/proc/self/cgroup", "/sys/fs/cgroup"),
+          .stores = stores};
+}
+
 Machine ThisMachine(const std::string& data_directory, uint32_t stores) {
   const std::atomic<bool> ended = false;
   RealDisk disk(data_directory, &ended);
   const std::optional<uint64_t> free_bytes = disk.FreeBytes();
-  const int64_t pages = std::max<int64_t>(0, sysconf(_SC_PHYS_PAGES));
-  return {.memory = static_cast<uint64_t>(pages * sysconf(_SC_PAGESIZE)),
-          .cgroup_memory = CgroupMemoryLimit("/proc/self/cgroup", "/sys/fs/cgroup"),
-          .disk = free_bytes ? *free_bytes + disk.UsedBytes() : 0,
-          .stores = stores};
+  Machine machine = ThisMachinesMemory(stores);
+  machine.disk = free_bytes ? *free_bytes + disk.UsedBytes() : 0;
+  return machine;
 }
 
 }  // namespace orrery::cli

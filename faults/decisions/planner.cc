@@ -132,6 +132,7 @@ struct DrawnCluster {
                               .per_second = loads.at(region.region.id),
                               .split_key = region.region.begin + "k"});
     }
+    report.loop_full = random.Split("full loop").Split(report.life.store.value()).Chance(0.3);
     ORRERY_ASSERT(view.HearStore(report).ok());
   }
 

@@ -106,10 +106,12 @@ class PdMemberPlanner {
   /// The stores that could take the place of `leaving`, the best first. A learner of an earlier attempt is best, so
   /// that every leader chooses the same.
   std::vector<StoreLife> Newcomers(StoreId leaving) const {
-    std::map<std::tuple<bool, Closeness, uint32_t, StoreId>, StoreLife> by_cost;
+    std::map<std::tuple<bool, Closeness, bool, uint32_t, StoreId>, StoreLife> by_cost;
     for (const auto& [id, store] : view_.stores()) {
       if (!MayJoin(store, leaving)) continue;
-      by_cost[{MemberOn(id) == nullptr, ClosenessWith(id, leaving), store.report.leader_rank, id}] = store.record.life;
+      const bool is_further_shard = topology_.Find(id) != nullptr && topology_.Find(id)->shard > 0;
+      by_cost[{MemberOn(id) == nullptr, ClosenessWith(id, leaving), is_further_shard, store.report.leader_rank, id}] =
+          store.record.life;
     }
     std::vector<StoreLife> newcomers;
     newcomers.reserve(by_cost.size());

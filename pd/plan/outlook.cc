@@ -96,6 +96,7 @@ void Outlook::Look(const StoreView& store) {
                                  .is_slow = report.disk_slow,
                                  .is_low = report.space != SpaceLevel::kOk,
                                  .is_in_doubt = report.address_in_doubt,
+                                 .has_full_loop = report.loop_full,
                                  .leader_rank = report.leader_rank});
   StoreOutlook& added = stores_.back();
   if (report.capacity_bytes > 0) added.room = allowed - used;

@@ -22,11 +22,12 @@ struct StoreOutlook {
   bool is_heard = false;  ///< Lately.
   bool is_down = false;   ///< For so long that its replicas are replaced.
   bool is_full = false;
-  bool is_slow = false;       ///< Its disk.
-  bool is_low = false;        ///< Its disk is nearly full.
-  bool is_in_doubt = false;   ///< As StoreReport::address_in_doubt.
-  uint32_t leader_rank = 0;   ///< api/pd/leader_rank.h.
-  bool is_outranked = false;  ///< A store that could lead has a lower one.
+  bool is_slow = false;        ///< Its disk.
+  bool is_low = false;         ///< Its disk is nearly full.
+  bool is_in_doubt = false;    ///< As StoreReport::address_in_doubt.
+  bool has_full_loop = false;  ///< As StoreReport::loop_full.
+  uint32_t leader_rank = 0;    ///< api/pd/leader_rank.h.
+  bool is_outranked = false;   ///< A store that could lead has a lower one.
   /// Bytes that it may take before it is full, with what is on its way there.
   double room = std::numeric_limits<double>::infinity();
   double share = 1;  ///< Its space, compared with the average of all stores.

@@ -15,6 +15,11 @@ constexpr double kHotGainMin = 0.1;
 /// Redis clients draw leaders to their store up to this part of `hot_requests`, so that it does not give them back.
 constexpr double kAttractionMax = 0.8;
 
+/// A shard is idle beside a store that has this many times its load.
+constexpr double kIdleShardFactor = 4;
+/// Below this part of `hot_requests`, requests are not what fills an event loop.
+constexpr double kFullLoopLoadMin = 0.01;
+
 struct LoadedRegion {
   const RegionReport* report = nullptr;
   const RegionLoad* load = nullptr;
@@ -25,6 +30,8 @@ struct StoreLoad {
   double per_second = 0;
   std::vector<LoadedRegion> regions = {};  ///< That it leads and could give away, the hottest first.
   bool is_involved = false;                ///< In an operator of this round.
+  bool fills_loop = false;                 ///< Its requests fill its event loop, and a shard on its machine is idle.
+  bool has_idle_shard = false;
 };
 
 /// The store that the region's Redis clients use, if it can lead the region. Any other leader adds a hop.
@@ -32,6 +39,19 @@ const StoreOutlook* PreferredLeader(const Outlook& outlook, const RegionReport& 
   const RegionMember* const member = report.region.MemberOn(load.origin);
   const StoreOutlook* const store = member == nullptr || member->learner ? nullptr : outlook.Find(load.origin);
   return store != nullptr && store->TakesLeaders() ? store : nullptr;
+}
+
+/// The average load hides one idle shard among many busy ones, and a number of requests says nothing of their cost.
+void FindIdleShards(const Outlook& outlook, std::vector<StoreLoad>& loads) {
+  if (!outlook.view().index().topology().has_shards()) return;
+  std::map<std::string_view, const StoreLoad*> coolest_of_host;
+  for (StoreLoad& load : loads) {
+    if (load.store->host.empty()) continue;
+    const StoreLoad& coolest = *coolest_of_host.try_emplace(load.store->host, &load).first->second;
+    load.has_idle_shard = !coolest.store->has_full_loop && coolest.per_second * kIdleShardFactor < load.per_second;
+    load.fills_loop = load.has_idle_shard && load.store->has_full_loop &&
+                      load.per_second >= outlook.view().policy().hot_requests * kFullLoopLoadMin;
+  }
 }
 
 /// The coolest first.
@@ -56,6 +76,7 @@ std::vector<StoreLoad> LoadsOfStores(const Outlook& outlook) {
     loads.push_back(std::move(load));
   }
   std::ranges::stable_sort(loads, {}, &StoreLoad::per_second);
+  FindIdleShards(outlook, loads);
   return loads;
 }
 
@@ -117,7 +138,8 @@ std::optional<Operator> SplitHottest(const Outlook& outlook, const StoreLoad& fr
   for (const LoadedRegion& each : from.regions) {
     const RegionReport* report = each.report;
     const RegionLoad& load = *each.load;
-    if (load.per_second < policy.hot_requests) break;
+    const bool fills_loop = from.fills_loop && 2 * static_cast<double>(load.per_second) > from.per_second;
+    if (load.per_second < policy.hot_requests && !fills_loop) break;
     // Its clients stay at one store, where a command over both parts would cost far more than it does now.
     if (PreferredLeader(outlook, *report, load) != nullptr) continue;
     if (!policy.adapt_raw && !HoldsTransactions(report->region)) continue;
@@ -131,7 +153,11 @@ std::optional<Operator> SplitHottest(const Outlook& outlook, const StoreLoad& fr
 }
 
 std::optional<Operator> CoolDown(const Outlook& outlook, StoreLoad& from, std::vector<StoreLoad>& loads) {
-  std::erase_if(from.regions, [&](const LoadedRegion& each) { return !IsSettled(outlook, *each.report); });
+  // Below `hot_requests`, FollowClients would take back the regions of the store's own clients.
+  const bool keeps_own = from.per_second < outlook.view().policy().hot_requests;
+  std::erase_if(from.regions, [&](const LoadedRegion& each) {
+    return !IsSettled(outlook, *each.report) || (keeps_own && each.load->origin == from.store->life.store);
+  });
   if (from.regions.empty()) return std::nullopt;
   const auto least = static_cast<double>(from.regions.back().load->per_second);
   for (const bool moves_replica : {false, true}) {
@@ -155,9 +181,10 @@ void PlanHot(Outlook& outlook) {
   if (view.activity().is_settling()) return;
   double average = 0;
   for (const StoreLoad& load : loads) average += load.per_second / static_cast<double>(loads.size());
-  const double limit = std::max<double>(view.policy().hot_requests, average * kHotStoreFactor);
-  for (auto from = loads.rbegin(); from != loads.rend() && from->per_second >= limit; ++from) {
-    std::optional<Operator> what = from->is_involved ? std::nullopt : CoolDown(outlook, *from, loads);
+  for (auto from = loads.rbegin(); from != loads.rend(); ++from) {
+    const bool stands_out = from->has_idle_shard || from->per_second >= average * kHotStoreFactor;
+    const bool is_hot = from->fills_loop || (stands_out && from->per_second >= view.policy().hot_requests);
+    std::optional<Operator> what = !is_hot || from->is_involved ? std::nullopt : CoolDown(outlook, *from, loads);
     if (!what) continue;
     from->is_involved = true;
     what->moves_load = true;

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "api/keys/keys.h"
+#include "api/pd/labels.h"
 #include "pd/coordinator.h"
 #include "pd/decisions.h"
 #include "pd/requests.h"
@@ -167,6 +168,47 @@ TEST_CASE("merges: a larger split size starts none") {
       CHECK(Planned(b) == (neighbour_mib == 62 ? "11: absorb the region before it;" : ""));
     }
   }
+}
+
+/// One machine with so many shards and no replication. Store 1 is the first shard.
+void AddShards(ViewBuilder& b, uint64_t count) {
+  for (uint64_t id = 1; id <= count; ++id) b.Store(id, "here").Label(id, kShardLabel, std::to_string(id - 1));
+}
+
+TEST_CASE("load: few requests that fill an event loop are spread, but only to an idle shard") {
+  const auto planned = [](ViewBuilder& b, bool is_full, uint64_t origin = 0) {
+    const RegionLoad load{.region = RegionId(10),
+                          .version = 2,
+                          .per_second = 500,
+                          .split_key = PolicyKey('f'),
+                          .origin = StoreId(origin)};
+    REQUIRE(b.view.HearStore({.life = ViewBuilder::Life(1), .loads = {load}, .loop_full = is_full}).ok());
+    return Planned(b);
+  };
+  ViewBuilder sharded(1, kWithoutBalance);
+  AddShards(sharded, 2);
+  AddRange(sharded, 10, 'a', 'm', {1}, 1);
+  CHECK(planned(sharded, false).empty());
+  CHECK(planned(sharded, true) == "10: split at the given keys;");
+  CHECK(planned(sharded, true, 1).empty());
+  ViewBuilder plain(1, kWithoutBalance);
+  plain.Store(1, "a").Store(2, "b");
+  AddRange(plain, 10, 'a', 'm', {1}, 1);
+  CHECK(planned(plain, true).empty());
+}
+
+TEST_CASE("load: a busy range is split until the last of eight shards leads a part") {
+  ViewBuilder b(1, kWithoutBalance);
+  AddShards(b, 8);
+  const auto add_part = [&b](uint64_t store) {
+    const auto begin = static_cast<char>('a' + 2 * store);
+    AddRange(b, 10 + store, begin, static_cast<char>(begin + 2), {store}, 1);
+    ReportLoad(b, store, 10 + store, 9000, static_cast<char>(begin + 1));
+  };
+  for (uint64_t store = 1; store < 8; ++store) add_part(store);
+  CHECK(Planned(b).find("split at the given keys") != std::string::npos);
+  add_part(8);
+  CHECK(Planned(b).empty());
 }
 
 }  // namespace

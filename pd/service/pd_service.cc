@@ -75,6 +75,7 @@ Result<clusterpb::ReportStoreResponse> ServeReportStore(PdLeader& leader,
   report.leader_rank = request.leader_rank();
   report.refilling = request.refilling();
   report.address_in_doubt = request.address_in_doubt();
+  report.loop_full = request.loop_full();
   report.space = SpaceLevelOf(request.space_level());
   for (const clusterpb::RegionLoad& load : request.loads()) {
     report.loads.push_back({.region = RegionId(load.region()),

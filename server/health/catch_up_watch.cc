@@ -8,6 +8,7 @@
 #include "runtime/fiber/domain.h"
 #include "runtime/runtime.h"
 #include "server/health/catch_up.h"
+#include "server/health/machines.h"
 
 namespace orrery {
 namespace {
@@ -28,7 +29,11 @@ std::string CatchUpWatch::Problem() {
     is_surveying_ = true;
     task_ = runtime_.domain.Spawn("catch-up survey", [this] {
       survey_.Run();
-      problem_ = WhyNotCaughtUp(survey_.findings(), survey_.findings().self);
+      const ClusterFindings& findings = survey_.findings();
+      for (const StoreId store : WithItsShards(findings, findings.self)) {
+        problem_ = WhyNotCaughtUp(findings, store);
+        if (!problem_.empty()) break;
+      }
       if (!problem_.empty()) ORRERY_PROBE(runtime_.probes, "server.catch_up.not_yet");
       next_survey_ = runtime_.clock.Now() + kCatchUpSurveyPause;
       is_surveying_ = false;

@@ -8,9 +8,10 @@
 
 namespace orrery {
 
-/// Determines for /caught-up whether this process has caught up since it started. Once it has, the answer stays yes
-/// until the process ends; otherwise one failure in the cluster would take every store out of a load balancer. It
-/// surveys the cluster only on demand, and at a bounded rate, because anybody may request the page. Owned by the node.
+/// Determines for /caught-up whether this process and its further shards have caught up since it started. Once it has,
+/// the answer stays yes until the process ends; otherwise one failure in the cluster would take every store out of a
+/// load balancer. It surveys the cluster only on demand, and at a bounded rate, because anybody may request the page.
+/// Owned by the node.
 class CatchUpWatch {
  public:
   /// Requires: `parts.store` is set. Does not suspend.

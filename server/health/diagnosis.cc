@@ -14,6 +14,7 @@
 #include "runtime/base/escape.h"
 #include "runtime/base/parse_digits.h"
 #include "server/health/address_problems.h"
+#include "server/health/machines.h"
 #include "server/health/replica_census.h"
 #include "server/health/setting_differences.h"
 #include "server/health/unfinished_work.h"
@@ -416,6 +417,7 @@ std::vector<Problem> Diagnose(const ClusterFindings& findings) {
   CheckPdTolerance(findings, census, problems);
   std::ranges::move(DiagnoseSettings(findings), std::back_inserter(problems));
   std::ranges::move(DiagnoseAddresses(findings), std::back_inserter(problems));
+  std::ranges::move(DiagnoseMachines(findings), std::back_inserter(problems));
   CheckLinks(findings, problems);
   CheckClocks(findings, problems);
   CheckZones(findings, census, problems);

@@ -6,7 +6,7 @@
 #include "runtime/base/probe.h"
 #include "runtime/rpc/rpc_server.h"
 #include "runtime/runtime.h"
-#include "server/health/diagnosis.h"
+#include "server/health/machines.h"
 #include "server/store/store_fitness.h"
 
 namespace orrery {
@@ -14,9 +14,12 @@ namespace orrery {
 clusterpb::StopVerdict JudgeOwnStop(const ClusterFindings& findings) {
   clusterpb::StopVerdict verdict;
   if (!findings.removed.contains(findings.self)) {
-    for (const std::string& obstacle : ObstaclesToStopping(findings, findings.self)) verdict.add_obstacles(obstacle);
+    for (const std::string& obstacle : ObstaclesToStoppingAll(findings, WithItsShards(findings, findings.self))) {
+      verdict.add_obstacles(obstacle);
+    }
   }
   verdict.set_all_stop(std::ranges::all_of(findings.stores, [](const StoreFindings& store) {
+    if (store.activity() != nullptr && store.activity()->shard() > 0) return true;  // It stops with its first shard.
     return !store.reached.ok() || (store.process && store.process->fitness().stop_announced());
   }));
   return verdict;

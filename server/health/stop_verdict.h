@@ -7,7 +7,7 @@ namespace orrery {
 class RpcServer;
 class StoreFitness;
 
-/// Returns whether `findings.self` can stop, and whether all stores that answer are stopping. Pure.
+/// Returns whether `findings.self` can stop with its shards, and whether all stores that answer are stopping. Pure.
 clusterpb::StopVerdict JudgeOwnStop(const ClusterFindings& findings);
 
 /// Answers ClusterMethod::kAnnounceStop with a new survey. The survey uses the store's open connections, so the caller

@@ -84,6 +84,12 @@ clusterpb::Activity ProcessService::DescribeActivity() const {
   activity.set_writes_throttled(WriteWindow(backlog, parts_.config.options) <
                                 parts_.config.options.write_bytes_max / 4);
   parts_.fitness.addresses().Describe(activity);
+  const LoopLoad& load = parts_.fitness.loop_load();
+  activity.set_shard(parts_.config.declared.shard);
+  activity.set_shards(parts_.config.declared.shards);
+  activity.set_cores(load.cores());
+  activity.set_loop_percent(load.loop_percent());
+  activity.set_idle_core_percent(load.idle_percent());
   parts_.describe_damage(activity);
   return activity;
 }

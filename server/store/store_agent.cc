@@ -202,6 +202,7 @@ void StoreAgent::ReportStore() {
   parts_.space.Describe(report);
   const AddressVerdicts& addresses = parts_.fitness.addresses();
   report.address_in_doubt = addresses.is_unreachable() || (addresses.is_unchecked() && share.replicas == 0);
+  report.loop_full = parts_.fitness.loop_load().loop_percent() >= kFullLoopPercent;
   const Duration window = parts_.config.options.load_window;
   for (RegionLoad& load : parts_.loads.Take(parts_.runtime.clock.Now(), window, kReportedLoadsMax)) {
     const auto last = reported_.find(load.region);

@@ -44,11 +44,15 @@ Result<bool> IsInMaintenance(Runtime& runtime) {
 }
 
 StoreFitness::StoreFitness(const Parts& parts)
-    : parts_(parts), in_maintenance_(parts.in_maintenance), slow_(parts.config.options.slow_store) {
+    : parts_(parts),
+      in_maintenance_(parts.in_maintenance),
+      slow_(parts.config.options.slow_store),
+      loop_load_(parts.runtime) {
   loop_ = parts_.runtime.domain.Spawn("fitness", [this] {
     while (true) {
       parts_.runtime.scheduler.SleepFor(kFitnessInterval);
       Update(kFitnessInterval);
+      loop_load_.Update();
     }
   });
 }

@@ -6,6 +6,7 @@
 #include "runtime/fiber/mutex.h"
 #include "runtime/fiber/task.h"
 #include "server/store/addresses/address_verdicts.h"
+#include "server/store/loop_load.h"
 #include "server/store/slow_verdict.h"
 #include "server/store_config.h"
 
@@ -52,6 +53,7 @@ class StoreFitness {
   void AnnounceStop();
   clusterpb::Fitness Describe() const;
 
+  const LoopLoad& loop_load() const { return loop_load_; }
   const AddressVerdicts& addresses() const { return addresses_; }
   AddressVerdicts& addresses() { return addresses_; }
   /// Says why the store's address keeps it from counting as caught up; empty if it does not. If no store is better off,
@@ -66,6 +68,7 @@ class StoreFitness {
   bool in_maintenance_;
   Instant stop_announced_until_ = Instant::Min();
   SlowVerdict slow_;
+  LoopLoad loop_load_;
   AddressVerdicts addresses_;
   Mutex switching_;
   Task loop_;

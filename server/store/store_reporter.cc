@@ -55,6 +55,7 @@ Result<StoreOrders> StoreReporter::ReportStore(const StoreReport& report, Deadli
   request.set_leader_rank(report.leader_rank);
   request.set_refilling(report.refilling);
   request.set_address_in_doubt(report.address_in_doubt);
+  request.set_loop_full(report.loop_full);
   request.set_space_level(static_cast<uint32_t>(report.space));
   for (const RegionLoad& load : report.loads) {
     clusterpb::RegionLoad& message = *request.add_loads();

@@ -3,7 +3,7 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 # Clusters of real processes that run short of space or memory, get hot, are observed, use TLS, are installed from the
 # package, have users, are encrypted, backed up, inspected once stopped, and are recovered. Offline commands that crash.
 foreach(name IN ITEMS resources memory hot_regions observe prometheus package tls inspect access backup recover health command_line
-                      encryption offline_crash joining addresses lost_answers settings read_costs reconcile)
+                      encryption offline_crash joining addresses lost_answers settings read_costs reconcile shards)
   add_test(NAME operations_${name}
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${CMAKE_BINARY_DIR})
   set_tests_properties(operations_${name} PROPERTIES TIMEOUT 600 ENVIRONMENT

@@ -50,6 +50,23 @@ class Reconciling(JoiningCase):
         self.assertIn("drain is cancelled", self.reconcile("before", 4))
         self.assertEqual(self.states(), ["up"] * 4)
 
+    def test_surplus_shards_are_drained_and_removed_once_they_are_switched_off(self):
+        for machine in range(3):
+            self.boot(machine, "--shards", 2)
+        self.reconcile("install", 3, "--shards", 2)
+        self.until("all shards have joined", lambda: self.states() == ["up"] * 6)
+        self.assertEqual(self.reconcile("after", 3, "--shards", 2), "")
+        self.refused(REFUSED, ["with 2 shards"], *self.words("install", 3))
+        self.reconcile("before", 3)
+        self.assertEqual(self.states(), ["up", "draining"] * 3)
+        self.refused(UNAVAILABLE, ["may still run as shard 1"], *self.words("after", 3, "--timeout", 1))
+        for machine in range(3):
+            self.halt(machine)
+            self.boot(machine)
+            self.await_caught_up(machine)
+        self.assertEqual(self.reconcile("after", 3).count("is removed"), 3)
+        self.ctl("health", "--wait")
+
     def test_a_store_judges_its_own_stop(self):
         port = free_ports(1)
         closed = [word for door in ("status", "redis", "tikv", "pd", "pd-raw", "pd-v2") for word in (f"--{door}-address", "none")]
