@@ -54,6 +54,17 @@ class Chart(unittest.TestCase):
         self.assertIn("{name: redis-cluster, port: 7000}", chosen["Service/db-0"])
         self.assertNotIn("cluster_address", chosen["ConfigMap/db-settings"])
 
+    def test_shards_get_their_flag_their_ports_and_their_monitors(self):
+        self.assertNotIn("--shards", rendered()["StatefulSet/db"])
+        objects = rendered(values="shards=3,external.domain=db.example,monitoring.prometheus=true")
+        for name, part in (("StatefulSet/db", "--shards=3"), ("StatefulSet/db", "{name: status-2, containerPort: 7782}"),
+                           ("Job/db-drain", "--shards=3"), ("Service/db-0", "{name: tikv-2, port: 20162}"),
+                           ("PodMonitor/db", "port: status-2"), ("PodMonitor/db", 'replacement: "${1}-shard-2"')):
+            self.assertIn(part, objects[name])
+        for cpu, shards in (("requests.cpu=500m", 1), ("requests.cpu=2500m", 2), ("requests.cpu=4", 4), ("limits.cpu=8", 8)):
+            self.assertIn(f"--shards={shards}\n", rendered(values=f"shards=auto,resources.{cpu}")["Job/db-drain"])
+        self.assertIn("shards", helm(values="shards=all").errors)
+
     def test_scaling_changes_no_pod(self):
         three, five = (rendered(values=f"stores={count}")["StatefulSet/db"] for count in (3, 5))
         self.assertEqual(three.replace("replicas: 3", "replicas: 5"), five)

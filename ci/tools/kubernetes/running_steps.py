@@ -1,6 +1,7 @@
 """The steps that disturb a running cluster under load."""
 
 import contextlib
+import functools
 import json
 import os
 import pathlib
@@ -106,6 +107,21 @@ def scale(release: Release) -> None:
         release.page.run("Scaling", 2)
         release.expect_stores(3)
     expect(cluster.processes() == before, "scaling has restarted a store")
+
+
+def shards(release: Release) -> None:
+    """Each pod gets a second shard, and loses it again."""
+    release.need()
+    with release.loaded():
+        for count in (2, 1):
+            page.shell(f"helm upgrade db deploy/helm/orrery --reuse-values --set shards={count} --wait --timeout 15m")
+            cluster.await_ready(3)
+            eventually(f"{3 * count} stores are up", functools.partial(are_up, 3 * count))
+            ctl("health", "--wait", "--timeout", 300)
+
+
+def are_up(count: int) -> bool:
+    return [store["state"] for store in ctl("store", "list") if store["state"] != "tombstone"] == ["up"] * count
 
 
 def grow(release: Release) -> set[int]:

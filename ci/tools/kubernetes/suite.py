@@ -12,11 +12,11 @@ from kubernetes.data_steps import earlier, empty, install, recovery, reinstall, 
 from kubernetes.load import Tally
 from kubernetes.option_steps import insecure, issuer
 from kubernetes.release import Release
-from kubernetes.running_steps import certificates, disruption, dns, mistake, scale, update, volume
+from kubernetes.running_steps import certificates, disruption, dns, mistake, scale, shards, update, volume
 from score import Score
 
-STEPS = (install, update, mistake, disruption, dns, scale, volume, certificates, reinstall, restore, recovery, empty, typo,
-         earlier, issuer, insecure, campaign)
+STEPS = (install, update, mistake, disruption, dns, scale, shards, volume, certificates, reinstall, restore, recovery, empty,
+         typo, earlier, issuer, insecure, campaign)
 COLUMNS = ("step", "result", "time", "Redis writes", "retried", "failed", "longest pause", "bank transactions")
 
 

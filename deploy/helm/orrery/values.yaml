@@ -1,7 +1,9 @@
 # docs/operate/kubernetes.md explains these values, and values.schema.json checks them.
 
-# The number of pods. Each runs one store.
+# The number of pods. Each runs one store, with its shards.
 stores: 3
+# The processes of each pod, each of which uses one core: a number, or auto for the whole CPUs under `resources`.
+shards: 1
 
 image:
   # Required: where you have pushed the image of deploy/container/Containerfile.

@@ -45,6 +45,23 @@ installed keep their addresses.
 {{- end }}
 {{- end }}
 
+{{/* The number of shards in a pod. Services and monitors need their ports, so the chart works out `auto` itself. */}}
+{{- define "orrery.shards" -}}
+{{- $resources := .Values.resources | default dict }}
+{{- $cpu := ($resources.limits | default dict).cpu | default ($resources.requests | default dict).cpu | default 1 | toString }}
+{{- $cores := ternary (divf (trimSuffix "m" $cpu) 1000) (float64 $cpu) (hasSuffix "m" $cpu) | floor | int }}
+{{- $wanted := .Values.shards | default 1 | toString }}
+{{- if eq $wanted "auto" }}{{ $cores | max 1 | min 64 }}{{ else }}{{ $wanted }}{{ end }}
+{{- end }}
+
+{{/* The ports of one kind that the further shards have. Takes (list $ KIND). */}}
+{{- define "orrery.shardPorts" -}}
+{{- $first := get (include "orrery.ports" (first .) | fromYaml) (last .) }}
+{{- range $shard := untilStep 1 (include "orrery.shards" (first .) | int) 1 }}
+{{ last $ }}-{{ $shard }}: {{ add $first $shard }}
+{{- end }}
+{{- end }}
+
 {{- define "orrery.ports" -}}
 native: 7700
 status: 7780

@@ -158,6 +158,7 @@ args:
   - {{ index . 1 }}
   - --names={{ $root.Release.Name }}-{}.{{ include "orrery.domain" $root }}
   - --stores={{ int $root.Values.stores }}
+  - --shards={{ include "orrery.shards" $root }}
   - --timeout={{ last . }}
   {{- include "orrery.settingFlags" (list $root "all") | indent 2 }}
 {{ include "orrery.tool" $root }}

@@ -18,22 +18,25 @@ spec:
     matchLabels:
       {{- include "orrery.selector" (list . "store") | nindent 6 }}
   podMetricsEndpoints:
-    - port: status
+    {{- range $shard := until (include "orrery.shards" . | int) }}
+    {{- $suffix := ternary (printf "-%d" $shard) "" (gt $shard 0) }}
+    - port: status{{ $suffix }}
       path: /metrics
       relabelings:
         - {action: replace, targetLabel: job, replacement: {{ quote $job }}}
-        - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
-      {{- if not .Values.tls.insecure }}
+        - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]{{ with $suffix }}, replacement: "${1}-shard{{ . }}"{{ end }}}
+      {{- if not $.Values.tls.insecure }}
       scheme: https
       tlsConfig:
-        serverName: {{ include "orrery.pods" (list . 1) }}
+        serverName: {{ include "orrery.pods" (list $ 1) }}
         ca:
-          {{- if .Values.tls.issuer }}
-          secret: {name: {{ .Release.Name }}-store-any, key: ca.crt}
+          {{- if $.Values.tls.issuer }}
+          secret: {name: {{ $.Release.Name }}-store-any, key: ca.crt}
           {{- else }}
-          secret: {name: {{ quote .Values.tls.secret }}, key: ca.pem}
+          secret: {name: {{ quote $.Values.tls.secret }}, key: ca.pem}
           {{- end }}
       {{- end }}
+    {{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule

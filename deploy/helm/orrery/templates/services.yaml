@@ -40,7 +40,8 @@ spec:
     {{- include "orrery.selector" (list $ "store") | nindent 4 }}
     statefulset.kubernetes.io/pod-name: {{ $pod }}
   ports:
-    {{- range $name, $port := omit (include "orrery.ports" $ | fromYaml) "native" "status" }}
+    {{- $ports := merge (include "orrery.ports" $ | fromYaml) (include "orrery.shardPorts" (list $ "tikv") | fromYaml) }}
+    {{- range $name, $port := omit $ports "native" "status" }}
     - {name: {{ $name }}, port: {{ $port }}}
     {{- end }}
 {{- end }}

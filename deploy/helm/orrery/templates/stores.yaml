@@ -70,6 +70,9 @@ spec:
             - store
           args:
             - --rejoin
+            {{- if ne (include "orrery.shards" .) "1" }}
+            - --shards={{ include "orrery.shards" . }}
+            {{- end }}
             {{- if not .Values.tls.insecure }}
             - --set=auth.required=true
             {{- if .Values.monitoring.prometheus }}
@@ -94,7 +97,7 @@ spec:
             # Stores with the same host never get two replicas of one region.
             - {name: ORRERY_LABELS, value: "host={{ if .Values.shareNodes }}$(POD){{ else }}$(NODE){{ end }},zone=$(ZONE)"}
           ports:
-            {{- range $name, $port := include "orrery.ports" . | fromYaml }}
+            {{- range $name, $port := merge (include "orrery.ports" . | fromYaml) (include "orrery.shardPorts" (list . "status") | fromYaml) }}
             - {name: {{ $name }}, containerPort: {{ $port }}}
             {{- end }}
           readinessProbe:
