@@ -219,9 +219,35 @@ def many_regions(orrery: pathlib.Path, arguments: argparse.Namespace) -> dict[st
                 for words, mix in (("put", "put"), ("commit of ten keys", "txn-put10"))}
 
 
+def clients_at_all_stores(orrery: pathlib.Path, arguments: argparse.Namespace) -> dict[str, float]:
+    """Two of three commands are forwarded."""
+    borders = split_keys(bench_key, WARM_KEYS, REGIONS, "redis/00/")
+    with stores(orrery, 3, f"split_keys = {borders}") as cluster:
+        servers = [redis_load.awaited(cluster.redis_port(store), cluster.pids()) for store in cluster.stores]
+        fill_redis(servers[0].port, bench_key, WARM_KEYS, LARGE_VALUE_BYTES)
+        await_compactions(cluster)
+
+        def rate(operation: str) -> float:
+            def at_store(server: redis_load.Server) -> float:
+                return float(orrery_load("redis", ["--port", server.port], operation, CLIENTS // len(servers), WARM_KEYS,
+                                         LARGE_VALUE_BYTES, arguments.seconds, warmup_of(arguments.seconds))["per_second"])
+
+            with ThreadPoolExecutor() as pool:
+                return sum(pool.map(at_store, servers))
+
+        return {f"{REGIONS} regions, clients at all stores: {words} of 1 kB": rate(operation)
+                for words, operation in (("GET", "get"), ("SET", "put"))}
+
+
 def one_region(orrery: pathlib.Path, arguments: argparse.Namespace) -> dict[str, float]:
     with stores(orrery, 3) as cluster:
+        def native_rate(operation: str, clients: int) -> float:
+            return float(orrery_load("orrery", ["--config", cluster.config], operation, clients, WARM_KEYS, 256, arguments.seconds,
+                                     warmup_of(arguments.seconds))["per_second"])
+
         return {"Put in one region": native_writes(cluster, "put", arguments.seconds)["per_second"],
+                "Get in one region": native_rate("get", CLIENTS),
+                "Put, one client": native_rate("put", 1),
                 "SET": redis_rate(cluster, f"-r {WARM_KEYS} -d 100 -t set", arguments.seconds),
                 "HSET": redis_rate(cluster, f"-r {WARM_KEYS} hset h:__rand_int__ f v", arguments.seconds)}
 
@@ -250,7 +276,7 @@ def ratios(arguments: argparse.Namespace) -> None:
     rounds: dict[str, object] = {}
     medians: dict[str, dict[str, float]] = {NEW: {}, OLD: {}}
     # Each group has its own rounds, so that the two figures of a ratio are taken close together.
-    for group in (beyond_the_cache, many_regions, one_region, pipelined_reads, long_writes):
+    for group in (beyond_the_cache, many_regions, clients_at_all_stores, one_region, pipelined_reads, long_writes):
         def figures_of(system: str, measure: Group = group) -> dict[str, float]:
             figures = measure(programs[system], arguments)
             say(f"  {system}: " + "; ".join(f"{words} {figure:,.0f}" for words, figure in figures.items()))
