@@ -24,6 +24,8 @@ constexpr TunableDuration kFirstBackoff("timeout.region.snapshot_backoff", milli
 constexpr Duration kBackoffMax = seconds(3);
 /// A peer that was not tried for so long has left, or follows another leader.
 constexpr Duration kBackoffKept = seconds(30);
+/// So many streams may run beyond RegionOptions::snapshot_sends_max, beside slow ones.
+constexpr uint32_t kSpareStreams = 2;
 
 }  // namespace
 
@@ -35,7 +37,7 @@ SnapshotSender::SnapshotSender(Runtime& runtime, const RegionOptions& options, C
       self_(self),
       done_(std::move(done)),
       next_stream_(runtime.random.Split("snapshot streams").key()),
-      fibers_(runtime.domain, "snapshot senders", options.snapshot_sends_max) {}
+      fibers_(runtime.domain, "snapshot senders", options.snapshot_sends_max + kSpareStreams) {}
 
 SnapshotSender::~SnapshotSender() {
   fibers_.KillAll();
@@ -48,16 +50,27 @@ bool SnapshotSender::Sending(RegionId region, PeerId peer) const {
   return false;
 }
 
+/// A slow receiver makes some progress for ever, and must not keep the replicas of healthy stores from being repaired.
+bool SnapshotSender::HasRoomFor(StoreId store) const {
+  if (fibers_.count() < options_.snapshot_sends_max) return true;
+  const Instant now = runtime_.clock.Now();
+  return !fibers_.full() && std::ranges::all_of(streams_, [&](const auto& entry) {
+    return entry.second->snapshot.to.store != store && now - entry.second->began >= options_.snapshot_patience;
+  });
+}
+
 bool SnapshotSender::TryBegin(SnapshotToSend snapshot) {
-  if (fibers_.full() || Sending(snapshot.region, snapshot.peer)) return false;
+  if (!HasRoomFor(snapshot.to.store) || Sending(snapshot.region, snapshot.peer)) return false;
   const auto backoff = backoffs_.find({snapshot.region, snapshot.peer});
   if (backoff != backoffs_.end() && runtime_.clock.Now() < backoff->second.until) {
     ORRERY_PROBE(runtime_.probes, "region.snapshot.backed_off");
     return false;
   }
+  if (fibers_.count() >= options_.snapshot_sends_max) ORRERY_PROBE(runtime_.probes, "region.snapshot.beside_slow_ones");
   const uint64_t id = ++next_stream_;
   Stream& stream = *streams_.emplace(id, std::make_unique<Stream>()).first->second;
   stream.snapshot = std::move(snapshot);
+  stream.began = runtime_.clock.Now();
   const FiberName name("snapshot sender", HashCombine(stream.snapshot.region.value(), stream.snapshot.peer.value()));
   if (fibers_.TrySpawn(name, [this, id, &stream] { Run(id, stream); })) return true;
   streams_.erase(id);

@@ -76,6 +76,7 @@ class SnapshotSender {
     size_t chunk_sent = 0;  ///< and how many of its bytes have been.
     SnapshotPace pace;
     Outcome outcome;
+    Instant began;
     Instant last_progress;
     std::deque<Sent> window;  ///< Messages from `acknowledged` on.
     uint64_t acknowledged = 0;
@@ -97,6 +98,7 @@ class SnapshotSender {
     Instant until;
   };
 
+  bool HasRoomFor(StoreId store) const;
   void NoteEnd(const Stream& stream);
   void Run(uint64_t id, Stream& stream);
   bool Fill(uint64_t id, Stream& stream, RangeExport& source);

@@ -31,12 +31,14 @@ constexpr Duration kReadTimes[] = {Duration{}, microseconds(700)};
 
 struct Story {
   RegionOptions options;
-  Duration read_time{};     ///< A step of the walk over the state sent takes so long.
-  uint64_t lost = 0;        ///< The first copy of this chunk that comes is lost; 0: none.
-  uint64_t duplicated = 0;  ///< It comes twice; 0: none.
-  Duration refuses_for{};   ///< The receiver refuses snapshots for so long. The sender tries again every 100 ms.
-  uint64_t forgotten = 0;   ///< The receiver forgets the first attempt when this chunk comes; 0: never.
-  Duration deaf_for{};      ///< Nothing reaches the receiver for so long.
+  Duration read_time{};          ///< A step of the walk over the state sent takes so long.
+  uint64_t lost = 0;             ///< The first copy of this chunk that comes is lost; 0: none.
+  uint64_t duplicated = 0;       ///< It comes twice; 0: none.
+  Duration refuses_for{};        ///< The receiver refuses snapshots for so long. The sender tries again every 100 ms.
+  uint64_t forgotten = 0;        ///< The receiver forgets the first attempt when this chunk comes; 0: never.
+  Duration deaf_for{};           ///< Nothing reaches the receiver for so long.
+  bool has_third_store = false;  ///< The sender also tries every 100 ms to begin a snapshot for another store.
+  uint64_t chunks_before_third = kRows;  ///< How many chunks the receiver had heard when that began.
   uint64_t begun = 0;
   std::optional<bool> delivered;
   uint64_t chunks_heard = 0;  ///< By the receiving node, also those that its inbox drops.
@@ -97,8 +99,8 @@ class SendingNode final : public Node, public Receiver {
   SendingNode(Runtime& runtime, Story& story)
       : runtime_(runtime),
         sender_(runtime, story.options, kCluster, kFrom,
-                [&story](RegionId, PeerId, const SnapshotSender::Outcome& outcome) {
-                  story.delivered = outcome.delivered;
+                [&story](RegionId, PeerId peer, const SnapshotSender::Outcome& outcome) {
+                  if (peer == PeerId(2)) story.delivered = outcome.delivered;
                 }) {
     runtime.network.Listen(Channel::kSnapshot, this);
     WriteBatch batch;
@@ -111,11 +113,15 @@ class SendingNode final : public Node, public Receiver {
       for (;;) {
         runtime_.scheduler.SleepFor(milliseconds(100));
         if (story.delivered == false && TryBegin(story)) story.delivered.reset();
+        if (story.has_third_store && TryBegin(story, {.store = StoreId(3), .incarnation = Incarnation(33)})) {
+          story.has_third_store = false;
+          story.chunks_before_third = story.chunks_heard;
+        }
       }
     });
   }
-  bool TryBegin(Story& story) {
-    SnapshotToSend snapshot{.region = kRegion, .peer = PeerId(2), .to = kTo};
+  bool TryBegin(Story& story, StoreLife to = kTo) {
+    SnapshotToSend snapshot{.region = kRegion, .peer = PeerId(to.store.value()), .to = to};
     raft::EncodeMessage({.from = PeerId(1), .to = PeerId(2), .term = Term(1), .body = raft::InstallSnapshot{}},
                         snapshot.install);
     snapshot.state = std::make_unique<SlowSnapshot>(engine_.TakeSnapshot(), runtime_, story.read_time);
@@ -253,6 +259,15 @@ TEST_CASE("snapshot stream: an attempt that nobody answers is reported as failed
   story.options.snapshot_patience = seconds(1);
   Send(story);
   CHECK(story.begun == 2);
+}
+
+TEST_CASE("snapshot stream: a slow transfer that takes the last place keeps another store waiting only for a while") {
+  Story story{.read_time = milliseconds(150), .has_third_store = true};
+  story.options.snapshot_sends_max = 1;
+  story.options.snapshot_patience = seconds(2);
+  Send(story);
+  CHECK(story.chunks_before_third > 0);
+  CHECK(story.chunks_before_third < kRows / 2);
 }
 
 /// Hits every chunk but the first and the last, one in each snapshot: no stall, and at most so many chunks more are
