@@ -3,8 +3,8 @@
 page: the parts that docs/reference/performance.md shows, with the options that it names; rewrites its tables and its chart. Give it alone.
 large: puts, gets, SET and GET of 1 kB over 100 regions, with four times as much data as block cache, beside the last release, etcd and
 Kvrocks: the rate, the worst second and p99.9. By default --seconds 60 and --megabytes 500.
-ratios: this build against the last release, beyond the cache, over many regions, in one region, and for p99.9 over 12 times --seconds.
-By default --rounds 5, and --megabytes 100 beyond the cache.
+ratios: this build against the last release, beyond the cache, over many regions, with clients at all stores, in one region, and for
+p99.9 over 12 times --seconds. By default --rounds 5, and --megabytes 100 beyond the cache.
 restart: the time until a store serves again after kill -9 with a full journal.
 transactions: point reads, commits of one and of ten keys, pessimistic updates, by our own client.
 overheads: transactions against raw requests, and 100 regions against one.

@@ -220,9 +220,10 @@ def many_regions(orrery: pathlib.Path, arguments: argparse.Namespace) -> dict[st
 
 
 def clients_at_all_stores(orrery: pathlib.Path, arguments: argparse.Namespace) -> dict[str, float]:
-    """Two of three commands are forwarded."""
+    """Two of three commands are forwarded, and the block cache holds a quarter of the data."""
     borders = split_keys(bench_key, WARM_KEYS, REGIONS, "redis/00/")
-    with stores(orrery, 3, f"split_keys = {borders}") as cluster:
+    cache = f"block_cache_bytes = {WARM_KEYS * LARGE_VALUE_BYTES // DATA_PER_CACHE}"
+    with stores(orrery, 3, f"split_keys = {borders}", cache) as cluster:
         servers = [redis_load.awaited(cluster.redis_port(store), cluster.pids()) for store in cluster.stores]
         fill_redis(servers[0].port, bench_key, WARM_KEYS, LARGE_VALUE_BYTES)
         await_compactions(cluster)
