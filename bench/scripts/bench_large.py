@@ -243,8 +243,8 @@ def clients_at_all_stores(orrery: pathlib.Path, arguments: argparse.Namespace) -
 def one_region(orrery: pathlib.Path, arguments: argparse.Namespace) -> dict[str, float]:
     with stores(orrery, 3) as cluster:
         def native_rate(operation: str, clients: int) -> float:
-            return float(orrery_load("orrery", ["--config", cluster.config], operation, clients, WARM_KEYS, 256, arguments.seconds,
-                                     warmup_of(arguments.seconds))["per_second"])
+            return float(orrery_load("orrery", ["--config", cluster.config], operation, clients, WARM_KEYS, 256,
+                                     arguments.seconds, warmup_of(arguments.seconds))["per_second"])
 
         return {"Put in one region": native_writes(cluster, "put", arguments.seconds)["per_second"],
                 "Get in one region": native_rate("get", CLIENTS),

@@ -75,14 +75,13 @@ class Shards(JoiningCase):
         self.until("the unserved shard is named", lambda: "shard-1 is not served" in self.log(2))
 
     def test_few_scripts_that_fill_a_loop_are_spread_over_the_shards(self):
-        if len(os.sched_getaffinity(0)) < 2:
-            self.skipTest("one core cannot fill an event loop beside the load")
         self.join = self.hosts[0]
         self.boot(0, "--shards", 2)
         self.ctl("init")
         self.await_stores(2)
         self.ctl("config", "set", "hot_requests=20000", "balance_regions=false", "balance_leaders=false")
-        load = start(["redis-benchmark", "-h", self.hosts[0], "-c", 32, "-r", 1000, "-l", "eval", BUSY_SCRIPT, 1, "k__rand_int__"],
+        command = ["eval", BUSY_SCRIPT, 1, "k__rand_int__"]
+        load = start(["redis-benchmark", "-h", self.hosts[0], "-c", 32, "-r", 1000, "-l", *command],
                      stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         self.addCleanup(stop, load)
         self.until("each shard leads a part", lambda: len({region["leader"] for region in self.ctl("region", "list")[1:]}) == 2)
@@ -104,7 +103,8 @@ class Shards(JoiningCase):
         self.until("all shards are up", lambda: states() == dict.fromkeys((1, 1001, 2001), "up"))
         self.halt(0)
         # `auto` keeps the shards that have data, however few cores there are.
-        self.launch(0, ["taskset", "-c", min(os.sched_getaffinity(0)), ORRERY, "store", "-c", config, "--id", 1, "--shards", "auto"])
+        core = min(os.sched_getaffinity(0))
+        self.launch(0, ["taskset", "-c", core, ORRERY, "store", "-c", config, "--id", 1, "--shards", "auto"])
         self.until("all shards answer", lambda: control("health").exit_code == 0)
         self.assertNotIn("is not served", self.log(0))
 
