@@ -98,7 +98,7 @@ void WriteSlots(RedisCall& call, const std::vector<RedisSlotGroup>& ranges) {
       reply.Array(4);
       reply.Bulk(store.cluster_host);
       reply.Integer(store.cluster_port);
-      reply.Bulk(NodeName(store.id));
+      reply.Bulk(NodeName(store.first_shard));
       reply.Map(0);
     }
   }
@@ -117,7 +117,7 @@ void WriteShards(RedisCall& call, const std::vector<RedisSlotGroup>& ranges) {
     reply.Array(stores.size());
     for (const RedisStore& store : stores) {
       reply.Map(7);
-      reply.Field("id", NodeName(store.id));
+      reply.Field("id", NodeName(store.first_shard));
       reply.Field("port", store.cluster_port);
       reply.Field("ip", store.cluster_host);
       reply.Field("endpoint", store.cluster_host);
@@ -133,9 +133,9 @@ void WriteNodes(RedisCall& call, const std::vector<RedisSlotGroup>& ranges) {
   for (const auto& [slots, stores] : ranges) {
     for (const RedisStore& store : stores) {
       const bool primary = store.id == stores.front().id;
-      text += fmt::format("{} {}:{}@0 {}{} 0 0 1 connected{}\n", NodeName(store.id), store.cluster_host,
+      text += fmt::format("{} {}:{}@0 {}{} 0 0 1 connected{}\n", NodeName(store.first_shard), store.cluster_host,
                           store.cluster_port, store.id == OwnStoreId(call) ? "myself," : "",
-                          primary ? "master -" : "slave " + NodeName(stores.front().id),
+                          primary ? "master -" : "slave " + NodeName(stores.front().first_shard),
                           primary ? fmt::format(" {}-{}", slots.first, slots.last) : "");
     }
   }
@@ -154,10 +154,17 @@ void WriteClusterInfo(RedisCall& call, const std::vector<RedisSlotGroup>& ranges
                   ok ? ranges.size() : 1));
 }
 
+/// The shards of a machine are one node to cluster clients, so each of them gives the same id. Suspends briefly.
+uint64_t OwnNodeId(const RedisCall& call) {
+  const std::vector<RedisStore> stores = SurveyStores(call);
+  const auto own = std::ranges::find(stores, OwnStoreId(call), &RedisStore::id);
+  return own == stores.end() ? OwnStoreId(call) : own->first_shard;
+}
+
 Status Cluster(RedisCall& call) {
   if (call.shared.refuses_cluster) return RedisError("ERR This instance has cluster support disabled");
   if (IsWord(call[1], "KEYSLOT") && call.size() == 3) return call.ReplyInteger(RedisSlotOf(call[2]));
-  if (IsWord(call[1], "MYID") && call.size() == 2) return call.ReplyBulk(NodeName(OwnStoreId(call)));
+  if (IsWord(call[1], "MYID") && call.size() == 2) return call.ReplyBulk(NodeName(OwnNodeId(call)));
   const auto write = IsWord(call[1], "SLOTS")    ? WriteSlots
                      : IsWord(call[1], "SHARDS") ? WriteShards
                      : IsWord(call[1], "NODES")  ? WriteNodes
