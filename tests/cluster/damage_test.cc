@@ -340,6 +340,15 @@ TEST_CASE("Damage: the scrub writes a damaged identity file anew, and keeps to i
   CHECK(test.Problems().empty());
 }
 
+TEST_CASE("Damage: every pass of the scrub begins anew, and reads the files again") {
+  RottingCluster test;
+  for (int round = 0; round < 3; ++round) {
+    const uint64_t before = test.cluster.ProbeCount("storage.scrub.file_read");
+    test.Pass(seconds(60));
+    CHECK(test.cluster.ProbeCount("storage.scrub.file_read") > before);
+  }
+}
+
 TEST_CASE("Damage: a store that never runs for a whole pass of the scrub still finishes both kinds, and reports them") {
   RottingCluster test(
       {.status_pages = true, .tune = [](StoreOptions& options) { options.scrub_bytes_per_second = 64 << 10; }});
