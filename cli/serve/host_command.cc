@@ -37,17 +37,18 @@ SupervisedStore SupervisedOf(const ClusterStore& listed, const HostArguments& ar
   return store;
 }
 
-Result<std::vector<SupervisedStore>> StoresOfHost(const HostArguments& arguments) {
+Result<int> RunHost(const HostArguments& arguments) {
   ORRERY_ASSIGN_OR_RETURN(const ClusterConfig cluster, LoadClusterFile(arguments.config_path));
   std::vector<SupervisedStore> stores;
+  std::vector<std::string> shared_addresses;
   for (const ClusterStore& store : cluster.stores) {
     if (!store.labels.contains("host") || store.labels.at("host") != arguments.host) continue;
     for (const auto& [door, address] : store.doors) {
-      if (store.shards > 1 && IsRedisDoor(door)) ORRERY_RETURN_IF_ERROR(CheckSharedPortIsFree(address));
+      if (store.shards > 1 && IsRedisDoor(door)) shared_addresses.push_back(address);
     }
     stores.push_back(SupervisedOf(store, arguments));
   }
-  if (!stores.empty()) return stores;
+  if (!stores.empty()) return Supervise(std::move(stores), shared_addresses, arguments.log_format == "json");
   return Status(StatusCode::kInvalidArgument,
                 arguments.config_path + " lists no store with the label host = \"" + Printable(arguments.host) + "\"");
 }
@@ -67,10 +68,10 @@ void AddHostCommand(CLI::App& app, Action& action) {
   AddLogOptions(*host, arguments->log_level, arguments->log_format);
   host->callback([arguments, &action] {
     action = [arguments]() -> int {
-      const Result<std::vector<SupervisedStore>> stores = StoresOfHost(*arguments);
-      if (stores.ok()) return Supervise(*stores, arguments->log_format == "json");
-      Print(stderr, "orrery: {}\n", stores.status().ToString());
-      return ExitCodeOf(stores.status());
+      const Result<int> code = RunHost(*arguments);
+      if (code.ok()) return *code;
+      Print(stderr, "orrery: {}\n", code.status().ToString());
+      return ExitCodeOf(code.status());
     };
   });
 }

@@ -24,6 +24,7 @@
 #include "cli/serve/store_shards.h"
 #include "cli/serve/supervisor.h"
 #include "cli/serve/this_machine.h"
+#include "runtime/real/address.h"
 #include "runtime/real/net/frame.h"
 #include "runtime/real/os_encryption.h"
 #include "runtime/real/os_random.h"

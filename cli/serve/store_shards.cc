@@ -139,6 +139,7 @@ Status BecomeShard(StoreSettings& settings) {
 
 Result<int> RunShards(const StoreArguments& given, uint32_t shards) {
   std::vector<SupervisedStore> stores;
+  std::vector<std::string> shared_addresses;
   for (uint32_t number = 0; number < shards; ++number) {
     StoreArguments own = given;
     own.shards.count = std::to_string(shards);
@@ -158,11 +159,9 @@ Result<int> RunShards(const StoreArguments& given, uint32_t shards) {
     }
     if (given.is_new && number == 0) store.first_words.emplace_back("--new");
     stores.push_back(std::move(store));
-    if (number > 0) continue;
-    for (const std::string& address : SharedAddressesOf(settings))
-      ORRERY_RETURN_IF_ERROR(CheckSharedPortIsFree(address));
+    if (number == 0) shared_addresses = SharedAddressesOf(settings);
   }
-  return Supervise(std::move(stores), given.log.format == "json");
+  return Supervise(std::move(stores), shared_addresses, given.log.format == "json");
 }
 
 }  // namespace orrery::cli

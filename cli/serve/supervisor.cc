@@ -8,6 +8,7 @@
 #include <chrono>
 #include <csignal>
 #include <nlohmann/json.hpp>
+#include <thread>
 #include <utility>
 
 #include "cli/common/exit_code.h"
@@ -16,6 +17,7 @@
 #include "cli/serve/shard_folders.h"
 #include "cli/serve/spawn_self.h"
 #include "runtime/real/address.h"
+#include "runtime/real/real_disk.h"
 
 namespace orrery::cli {
 namespace {
@@ -122,16 +124,30 @@ class Supervisor {
   int exit_code_ = kExitOk;
 };
 
-}  // namespace
-
-int Supervise(std::vector<SupervisedStore> stores, bool logs_json) {
-  return Supervisor(std::move(stores), logs_json).Run();
+/// The stores of a supervisor that was killed stop by themselves, but hand over their leaderships first.
+void AwaitEarlierStores(const std::vector<SupervisedStore>& stores) {
+  constexpr auto kPatience = std::chrono::seconds(10);
+  const auto deadline = std::chrono::steady_clock::now() + kPatience;
+  const auto is_in_use = [](const SupervisedStore& store) {
+    std::error_code absent;
+    return std::filesystem::is_directory(store.directory, absent) &&
+           DirectoryLock::Take(store.directory).code() == StatusCode::kAlreadyExists;
+  };
+  while (std::ranges::any_of(stores, is_in_use) && std::chrono::steady_clock::now() < deadline) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  }
 }
 
-Status CheckSharedPortIsFree(const std::string& address) {
-  boost::asio::io_context io;
-  const Status bound = BindAndListen(io, address).status();
-  return bound.code() == StatusCode::kAlreadyExists ? bound : Status::Ok();
+}  // namespace
+
+Result<int> Supervise(std::vector<SupervisedStore> stores, const std::vector<std::string>& shared_addresses,
+                      bool logs_json) {
+  AwaitEarlierStores(stores);
+  for (const std::string& address : shared_addresses) {
+    boost::asio::io_context io;
+    if (Status bound = BindAndListen(io, address).status(); bound.code() == StatusCode::kAlreadyExists) return bound;
+  }
+  return Supervisor(std::move(stores), logs_json).Run();
 }
 
 std::vector<std::string> UnservedShardWarnings(const std::filesystem::path& first, uint32_t shards) {

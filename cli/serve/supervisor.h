@@ -23,11 +23,11 @@ struct SupervisedStore {
 
 /// Restarts the stores that end, and passes SIGTERM, SIGINT and SIGHUP on. Returns the exit code once no store runs,
 /// which is after SIGINT or SIGTERM, or because each was refused its start.
-int Supervise(std::vector<SupervisedStore> stores, bool logs_json);
-
-/// Shards listen in a way that lets the shards of any other cluster join them, and take half of their clients. So this
-/// fails with kAlreadyExists if anybody listens at `address`.
-Status CheckSharedPortIsFree(const std::string& address);
+///
+/// Shards listen at `shared_addresses` in a way that lets the shards of any other cluster join them, and take half of
+/// their clients. So this fails with kAlreadyExists, and starts nothing, if anybody listens there.
+Result<int> Supervise(std::vector<SupervisedStore> stores, const std::vector<std::string>& shared_addresses,
+                      bool logs_json);
 
 /// Returns the warnings about the folders in `first` that hold shards from number `shards` on.
 std::vector<std::string> UnservedShardWarnings(const std::filesystem::path& first, uint32_t shards);

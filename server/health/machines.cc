@@ -15,6 +15,19 @@ constexpr uint32_t kIdleCorePercentMin = 50;
 /// The further shards start after the first, and need a moment to register.
 constexpr uint64_t kShardsRegisterWithinMs = 15'000;
 
+/// A survey has no labels of stores that are down, so the address is the only hint that one of them is a shard.
+void ReportUnservedShards(const ClusterFindings& findings, const StoreFindings& first, std::vector<Problem>& problems) {
+  const uint32_t shards = first.activity()->shards();
+  for (const StoreFindings& other : findings.stores) {
+    if (other.reached.ok() || shards == 0 || ShardNumberOf(other.overview.address, first.overview.address) != shards)
+      continue;
+    problems.push_back({Severity::kNotice, "shard_not_served",
+                        fmt::format("store {} has the address of shard {} of store {}, which runs no such shard",
+                                    other.overview.store.value(), shards, first.overview.store.value()),
+                        "if it was one, raise --shards again, or drain and remove it"});
+  }
+}
+
 }  // namespace
 
 std::vector<StoreId> WithItsShards(const ClusterFindings& findings, StoreId store) {
@@ -56,6 +69,7 @@ std::vector<Problem> DiagnoseMachines(const ClusterFindings& findings) {
            "restart the stores with --shards auto to use more cores; if `ctl hot` shows one busy key, that cannot "
            "help"});
     }
+    if (activity.shard() == 0) ReportUnservedShards(findings, store, problems);
     if (activity.shard() != 0 || lists_shards || !findings.pd_reached.ok()) continue;
     const size_t registered = WithItsShards(findings, store.overview.store).size();
     if (registered >= activity.shards() || store.process->uptime_ms() < kShardsRegisterWithinMs) continue;

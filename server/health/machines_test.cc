@@ -30,6 +30,9 @@ TEST_CASE("Machines: a first shard stands for the stores on its next ports, also
   findings.stores.push_back({.overview = {.store = StoreId(5), .address = "db1:7702"}});
   CHECK(WithItsShards(findings, StoreId(1)) == std::vector{StoreId(1), StoreId(3), StoreId(5)});
   CHECK(DiagnoseMachines(findings).empty());
+  findings.stores.back().reached = {StatusCode::kUnavailable, "refused"};
+  findings.stores.front().process->mutable_activity()->set_shards(2);
+  CHECK(DiagnoseMachines(findings).at(0).kind == "shard_not_served");
 }
 
 TEST_CASE("Machines: a full event loop is reported only beside idle cores that another shard could use") {

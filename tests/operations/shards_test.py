@@ -43,14 +43,22 @@ class Shards(JoiningCase):
                    lambda: self.ports_of_regions() == {frozenset({"7700"}), frozenset({"7701"})})
         for key in keys:
             self.assertEqual(self.attempt("kv", "get", key, ORRERY_JOIN=self.join).output.strip(), key)
-        served_by = set()
+        served_by, nodes = set(), set()
         for count in range(1, 41):
             with Redis(6379, host=self.hosts[0]) as redis:
                 self.assertEqual(redis("INCR", "visits"), count)
                 served_by.add(redis("SENTINEL", "MYID"))
-        self.assertEqual(len(served_by), 2)
+                nodes.add(redis("CLUSTER", "MYID"))
+        self.assertEqual((len(served_by), len(nodes)), (2, 1))
         second = self.stores()[f"{self.hosts[0]}:7701"]["store"]
         self.assertEqual(self.ctl("store", "show", "--store", second)["labels"], {"host": f"{self.hosts[0]}-7700", "shard": "1"})
+
+        # The shards of a killed command are still stopping when it is started again.
+        self.processes[2].kill()
+        self.processes[2].wait()
+        self.boot(2, "--shards", 2)
+        self.until("the new processes serve", lambda: self.log(2).count("serves, incarnation") == 5)
+        self.await_caught_up(2)
 
         # A folder that is missing is not created again. Its machine has not caught up, and no other may stop.
         self.halt(1)
