@@ -9,6 +9,8 @@ namespace {
 
 /// A region with this part of PdPolicy::hot_requests is not cold.
 constexpr uint64_t kWarmPart = 10;
+/// Below this part of it, requests are not what fills an event loop.
+constexpr uint64_t kCostlyPart = 100;
 
 }  // namespace
 
@@ -82,7 +84,11 @@ Status ClusterView::HearStore(const StoreReport& report) {
     const RegionReport* region = regions_.Find(load.region);
     const RegionMember* leader = region == nullptr ? nullptr : region->Leader();
     if (leader == nullptr || leader->life != report.life || region->region.epoch.version != load.version) continue;
-    if (policy_.hot_requests == 0 || load.per_second * kWarmPart < policy_.hot_requests) continue;
+    // A region that has filled a shard's loop stays known, or the shard that has taken it would seem idle.
+    const bool is_costly =
+        index_.topology().has_shards() && (report.loop_full || activity_.loads().contains(load.region));
+    const uint64_t part = is_costly ? kCostlyPart : kWarmPart;
+    if (policy_.hot_requests == 0 || load.per_second * part < policy_.hot_requests) continue;
     activity_.NoteLoad(load);
     activity_.NoteWarm(load.region);
   }

@@ -17,8 +17,6 @@ constexpr double kAttractionMax = 0.8;
 
 /// A shard is idle beside a store that has this many times its load.
 constexpr double kIdleShardFactor = 4;
-/// Below this part of `hot_requests`, requests are not what fills an event loop.
-constexpr double kFullLoopLoadMin = 0.01;
 
 struct LoadedRegion {
   const RegionReport* report = nullptr;
@@ -49,8 +47,7 @@ void FindIdleShards(const Outlook& outlook, std::vector<StoreLoad>& loads) {
     if (load.store->host.empty()) continue;
     const StoreLoad& coolest = *coolest_of_host.try_emplace(load.store->host, &load).first->second;
     load.has_idle_shard = !coolest.store->has_full_loop && coolest.per_second * kIdleShardFactor < load.per_second;
-    load.fills_loop = load.has_idle_shard && load.store->has_full_loop &&
-                      load.per_second >= outlook.view().policy().hot_requests * kFullLoopLoadMin;
+    load.fills_loop = load.has_idle_shard && load.store->has_full_loop;
   }
 }
 

@@ -179,7 +179,7 @@ TEST_CASE("load: few requests that fill an event loop are spread, but only to an
   const auto planned = [](ViewBuilder& b, bool is_full, uint64_t origin = 0) {
     const RegionLoad load{.region = RegionId(10),
                           .version = 2,
-                          .per_second = 500,
+                          .per_second = 100,
                           .split_key = PolicyKey('f'),
                           .origin = StoreId(origin)};
     REQUIRE(b.view.HearStore({.life = ViewBuilder::Life(1), .loads = {load}, .loop_full = is_full}).ok());

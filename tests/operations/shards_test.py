@@ -11,7 +11,7 @@ from common import start, stop
 from joining_test import REFUSED, USAGE, JoiningCase, page
 from resp import Redis
 
-BUSY_SCRIPT = "local sum = 0 for i = 1, 20000 do sum = sum + i end return redis.call('INCR', KEYS[1])"
+BUSY_SCRIPT = "local sum = 0 for i = 1, 200000 do sum = sum + i end return redis.call('INCR', KEYS[1])"
 
 
 class Shards(JoiningCase):
@@ -87,7 +87,7 @@ class Shards(JoiningCase):
         self.boot(0, "--shards", 2)
         self.ctl("init")
         self.await_stores(2)
-        self.ctl("config", "set", "hot_requests=20000", "balance_regions=false", "balance_leaders=false")
+        self.ctl("config", "set", "balance_regions=false", "balance_leaders=false")
         command = ["eval", BUSY_SCRIPT, 1, "k__rand_int__"]
         load = start(["redis-benchmark", "-h", self.hosts[0], "-c", 32, "-r", 1000, "-l", *command],
                      stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)

@@ -24,7 +24,7 @@ constexpr TunableDuration kFirstBackoff("timeout.region.snapshot_backoff", milli
 constexpr Duration kBackoffMax = seconds(3);
 /// A peer that was not tried for so long has left, or follows another leader.
 constexpr Duration kBackoffKept = seconds(30);
-/// So many streams may run beyond RegionOptions::snapshot_sends_max, beside slow ones.
+/// The number of transfers that may exceed RegionOptions::snapshot_sends_max while all running ones are slow.
 constexpr uint32_t kSpareStreams = 2;
 
 }  // namespace
