@@ -127,6 +127,8 @@ Status RangeDrops::Work() {
     if (round.empty()) core_.runtime.scheduler.SleepFor(kReaderPause);
     std::vector<KeyRange> large;
     for (const auto& drop : round) large.insert(large.end(), drop->large->begin(), drop->large->end());
+    // A snapshot does not keep the rows of a purged table, so its reader would silently miss them.
+    for (const auto& drop : round) ORRERY_ASSERT(!HasEarlierReaders(*drop));
     if (!large.empty()) {
       // A purge leaves no deletions behind, so a replay of the log would bring the rows back.
       ORRERY_RETURN_IF_ERROR(core_.log->EndReplay());
