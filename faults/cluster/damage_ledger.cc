@@ -117,7 +117,7 @@ void DamageLedger::OnDirectoryOpen(StoreId store) {
   ORRERY_ASSERT(ident.has_value());
   const Incarnation now = ident->incarnation;  // NOLINT(bugprone-unchecked-optional-access)
   const Incarnation before = std::exchange(incarnations_[store], now);
-  if (!before.valid() || before == now) return;
+  if (!before.valid() || before == now || removed_.contains(store)) return;
   if (!rotten_.contains(store)) {
     return cluster_.Break("sound-store-kept",
                           fmt::format("store {} gave up its data, but none of it was damaged", store.value()), "");

@@ -50,6 +50,8 @@ class DamageLedger {
 
   /// The store has another directory from now on, which is sound.
   void OnDirectoryReplaced(StoreId store);
+  /// The placement driver has removed the store, so with --rejoin it may set its data aside, even under its old id.
+  void OnRemoved(StoreId store) { removed_.insert(store); }
   /// Notices that the store has given up its data. Called from within a turn.
   void OnDirectoryOpen(StoreId store);
   /// The store has chosen to leave, for a while or for good; `what` says how.
@@ -69,6 +71,7 @@ class DamageLedger {
   RegionBudget budget_;
   std::set<StoreId> damaged_;
   std::set<StoreId> absent_;
+  std::set<StoreId> removed_;
   std::set<StoreId> rotten_;
   std::set<StoreId> rebuilding_;
   std::set<StoreId> refusing_;         ///< They must notice their damage at their next start.

@@ -258,6 +258,7 @@ bool JoiningDrill::RemoveAndRejoin(Random random) {
   }
   if (!Insist("remove", change(PdMethod::kRemoveStore))) return false;
   ORRERY_PROBE(world_.probes(), "faults.joining.store_removed");
+  machines_.cluster().damage().OnRemoved(store);
   machines_.SwitchOff(machine, DrawEnd(random));
   if (random.Chance(0.4)) machines_.ExchangeDisk(machine, std::nullopt);
   machines_.SwitchOn(machine);
