@@ -142,7 +142,7 @@ std::vector<ByteView> RpcFramesIn(ByteView message) {
   std::optional<ByteView> payload;
   if (const auto request = DecodeRpcRequest(message); request.ok() && IsRpcBundle(*request)) payload = request->payload;
   if (const auto answer = DecodeRpcResponse(message); answer.ok() && IsRpcBundle(*answer)) payload = answer->payload;
-  if (!payload) return {message};
+  if (!payload || payload->empty()) return {message};
   return DecodeRpcBundle(*payload).value_or({message});
 }
 

@@ -20,7 +20,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     ORRERY_ASSERT(StatusOf(*response).ok() == (response->code == 0));
   }
   const std::vector<ByteView> frames = RpcFramesIn(bytes);
-  ORRERY_ASSERT(frames.size() <= kRpcBundleFramesMax);
+  ORRERY_ASSERT(!frames.empty() && frames.size() <= kRpcBundleFramesMax);
   for (const ByteView frame : frames) ORRERY_ASSERT(bytes.find(frame) != ByteView::npos);
   return 0;
 }
