@@ -253,8 +253,8 @@ class Interruptions(BackupCase):
             names = [listing("unfinished"), listing("manifests")]
             manifest = s3_mock.answer(200, (self.location / "manifests" / backup).read_bytes())
             unencrypted = [s3_mock.error(404, "NoSuchKey"), names[1], manifest]
-            s3.script = [s3_mock.listing({}), *unencrypted, *names, manifest, *names,
-                         listing(f"data/{backup}"), s3_mock.error(400, "ExpiredToken")]
+            s3.script = [s3_mock.listing({}), *unencrypted, *names, manifest, *names, listing(f"data/{backup}")]
+            s3.afterwards = s3_mock.error(400, "ExpiredToken")  # A fill reads two segments at a time.
             keys = {"AWS_ACCESS_KEY_ID": s3_mock.KEY_ID, "AWS_SECRET_ACCESS_KEY": s3_mock.SECRET}
             with mock.patch.dict(os.environ, keys, clear=True):
                 self.refused(target, USAGE, "AWS_SESSION_TOKEN has expired", "restore", "s3://bucket",

@@ -83,7 +83,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         signed = (headers.get("x-amz-content-sha256") == hashlib.sha256(body).hexdigest() and
                   headers["authorization"] == authorization(self.command, self.path, covered, KEY_ID, SECRET, self.server.region))
         self.server.requests.append(Request(self.command, self.path, headers, body, self.client_address[1], signed))
-        (self.server.script.pop(0) if self.server.script else error(400, "BeyondTheScript"))(self)
+        (self.server.script.pop(0) if self.server.script else self.server.afterwards)(self)
 
     do_GET = do_PUT = do_POST = do_DELETE = serve
 
@@ -101,6 +101,7 @@ class S3Mock(http.server.ThreadingHTTPServer):
         self.endpoint = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
         self.region = "us-east-1"
         self.script = []
+        self.afterwards = error(400, "BeyondTheScript")  # Answers every request that comes after the script's end.
         self.requests = []
 
     def __enter__(self):
