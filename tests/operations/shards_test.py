@@ -95,6 +95,27 @@ class Shards(JoiningCase):
         self.until("each shard leads a part", lambda: len({region["leader"] for region in self.ctl("region", "list")[1:]}) == 2)
         self.assertIsNone(load.poll())
 
+    def test_client_commands_reach_the_connections_of_all_shards(self):
+        self.join = self.hosts[0]
+        self.boot(0, "--shards", 2)
+        self.ctl("init")
+        self.await_stores(2)
+        by_shard = {}
+
+        def reaches_both():
+            redis = self.enterContext(Redis(6379, wait=True, host=self.hosts[0]))
+            by_shard.setdefault(redis("CLIENT", "ID") >> 36, redis)
+            return len(by_shard) == 2
+
+        self.until("each shard has taken a connection", reaches_both)
+        here, there = by_shard.values()
+        other = there("CLIENT", "ID")
+        there.send("BLPOP", "queue", 0)
+        self.until("the other client is listed as blocked", lambda: "flags=b" in here("CLIENT", "LIST", "ID", other))
+        self.assertEqual([here("CLIENT", "UNBLOCK", other), there.read_frame().plain()], [1, None])
+        self.assertEqual([here("CLIENT", "KILL", "ID", other), here("CLIENT", "KILL", "ID", other)], [1, 0])
+        self.assertRaises(OSError, there, "PING")
+
     def test_a_listed_store_takes_the_flag(self):
         config = self.folder / "cluster.toml"
         config.write_text(f'cluster_id = 7\n[[store]]\nid = 1\naddress = "{self.hosts[0]}:7700"\n'

@@ -86,6 +86,18 @@ bool KillRedisScripts(const RedisStoreState& shared) {
   return any;
 }
 
+Bytes ActOnRedisClientsOfOtherShards(const RedisStoreState& shared, std::span<const Bytes> words) {
+  if (shared.roster == nullptr) return {};
+  Bytes query = BeginQuery(RedisQuery::kClients);
+  for (const Bytes& word : words) {
+    Encoder(query).LengthPrefixed(word);
+    YieldAfterWork(1 + WorkOfBytes(word.size()));
+  }
+  Bytes lines;
+  for (const auto& [store, answer] : shared.roster->AskAll(query, RedisReach::kNode)) lines += answer;
+  return lines;
+}
+
 void SpreadRedisEventFlags(const RedisStoreState& shared, RedisEventFlags flags) {
   if (shared.roster != nullptr) shared.roster->AskAll(BeginQuery(RedisQuery::kEventFlags) + flags.ToString());
 }
@@ -184,6 +196,12 @@ Result<Bytes> AnswerRedisQuery(RedisStoreState& shared, ByteView query) {
       if (shared.forget_scripts) shared.forget_scripts();
       return Bytes();
     case RedisQuery::kKillScripts: return Bytes(shared.kill_scripts && shared.kill_scripts() ? "1" : "0");
+    case RedisQuery::kClients: {
+      std::vector<Bytes> words;
+      while (decoder.ok() && !decoder.AtEnd()) PushInSlices(words, Bytes(decoder.LengthPrefixed()));
+      ORRERY_RETURN_IF_ERROR(decoder.Finish("Redis command for clients"));
+      return shared.act_on_clients ? shared.act_on_clients(words) : Bytes();
+    }
     case RedisQuery::kServiceNames:
       for (const Bytes& name : NamesPage::Decode(query.substr(1)).names) KeepServiceName(shared, name);
       return Bytes();

@@ -38,6 +38,10 @@ std::vector<uint64_t> CountRedisSubscribers(const RedisStoreState& shared, Redis
 void ForgetRedisScripts(const RedisStoreState& shared);
 bool KillRedisScripts(const RedisStoreState& shared);
 
+/// Sends the words of a CLIENT LIST, KILL or UNBLOCK to the shards that share this store's address, and returns all
+/// their lines (RedisStoreState::act_on_clients).
+Bytes ActOnRedisClientsOfOtherShards(const RedisStoreState& shared, std::span<const Bytes> words);
+
 /// Tells the other stores the new value of notify-keyspace-events.
 void SpreadRedisEventFlags(const RedisStoreState& shared, RedisEventFlags flags);
 

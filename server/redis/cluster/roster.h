@@ -34,7 +34,8 @@ enum class RedisQuery : uint8_t {
   kServiceNames,
   kEventFlags,
   kShardChannels,
-  kShardSubscribers
+  kShardSubscribers,
+  kClients
 };
 
 /// The names in SENTINEL MASTERS. Subcommands that take a name accept any.

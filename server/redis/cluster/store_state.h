@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,9 @@ struct RedisStoreState {
   /// For SCRIPT FLUSH, and for SCRIPT KILL, which returns whether any script ran. Neither suspends; both may be empty.
   std::function<void()> forget_scripts = nullptr;
   std::function<bool()> kill_scripts = nullptr;
+  /// Runs the words of another shard's CLIENT LIST, KILL or UNBLOCK, and returns a line for each client that they
+  /// concerned. kInvalidArgument if they are malformed. Suspends. May be empty.
+  std::function<Result<Bytes>(std::span<const Bytes> words)> act_on_clients = nullptr;
   /// Another store has set notify-keyspace-events. Suspends. May be empty.
   std::function<void(RedisEventFlags)> adopt_event_flags = nullptr;
   /// Under which Sentinel clients have asked any store for the primary, the latest last.

@@ -18,6 +18,7 @@
 #include "server/redis/cluster/forward_server.h"
 #include "server/redis/cluster/forwarder.h"
 #include "server/redis/cluster/push_follower.h"
+#include "server/redis/commands/admin/commands.h"
 #include "server/redis/commands/admin/monitor.h"
 #include "server/redis/data/event_setting.h"
 #include "server/redis/data/storage.h"
@@ -79,6 +80,7 @@ RedisService::RedisService(Parts parts)
   shared_.scripts = scripts_.get();
   shared_.forget_scripts = [this] { scripts_->ForgetAll(); };
   shared_.kill_scripts = [this] { return scripts_->KillLongRunning(); };
+  shared_.act_on_clients = std::bind_front(&ActOnRedisClientsForOtherShard, std::ref(shared_));
   if (const RedisCoordination* stores = parts_.coordination; stores != nullptr) {
     follower_ = std::make_unique<RedisPushFollower>(parts_.runtime, stores->self, stores->rpc, shared_.waits);
     forwarder_ = std::make_unique<RedisForwarder>(parts_.runtime, stores->rpc, *parts_.storage);

@@ -7,12 +7,13 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/fiber.h"
 #include "runtime/runtime.h"
+#include "server/redis/cluster/queries.h"
 #include "server/redis/commands/admin/commands.h"
 #include "server/redis/commands/admin/monitor.h"
 #include "server/redis/commands/arguments.h"
 #include "server/redis/commands/shared.h"
 
-// CLIENT: about the connections of this store.
+// CLIENT: about the connections of this store, and of the shards that share its address.
 
 namespace orrery {
 namespace {
@@ -45,26 +46,27 @@ Bytes LastCommandOf(const RedisPeer& peer) {
   return peer.last_subcommand.empty() ? name : name + "|" + ToLower(AsClientField(peer.last_subcommand));
 }
 
-/// A connection has one buffer in each direction, so the fields for Redis' other buffers are 0. Does not suspend.
-Bytes DescribeClient(RedisCall& call, uint64_t number, const RedisPeer& peer) {
+/// A connection has one buffer in each direction, so the fields for Redis' other buffers are 0. `caller` is null if
+/// another shard asks. Does not suspend.
+Bytes DescribeClient(RedisShared& shared, const RedisCall* caller, uint64_t number, const RedisPeer& peer) {
   const NoSuspendScope at_once("the client may leave");
-  const bool is_caller = number == call.client;
-  const RedisChoices& choices = is_caller ? call.choices : *peer.choices;
-  const RedisTrackingMode* const tracking = call.shared.tracking.ModeOf(number);
-  const Instant now = call.shared.monitor->runtime.clock.Now();
+  const bool is_caller = caller != nullptr && number == caller->client;
+  const RedisChoices& choices = is_caller ? caller->choices : *peer.choices;
+  const RedisTrackingMode* const tracking = shared.tracking.ModeOf(number);
+  const Instant now = shared.monitor->runtime.clock.Now();
   const size_t input = peer.connection->input_bytes();
   const size_t output = peer.connection->output_bytes();
   return fmt::format(
       "id={} addr={} laddr={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} multi={} qbuf={} "
       "qbuf-free=0 "
       "argv-mem=0 multi-mem={} obl=0 oll=0 omem={} tot-mem={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={}\n",
-      number, peer.address, call.shared.address, choices.name, (now - peer.connected) / seconds(1),
+      number, peer.address, shared.address, choices.name, (now - peer.connected) / seconds(1),
       (now - peer.connection->received_at()) / seconds(1), FlagsOfClient(peer, choices, tracking != nullptr),
       choices.database, peer.CountSubscriptions(RedisTopic::kChannel), peer.CountSubscriptions(RedisTopic::kPattern),
       peer.CountSubscriptions(RedisTopic::kShardChannel), peer.queued ? static_cast<int64_t>(*peer.queued) : -1, input,
       peer.kept_bytes, output, input + peer.kept_bytes + output, LastCommandOf(peer), RedisUserName(choices),
       tracking == nullptr ? -1 : static_cast<int64_t>(tracking->redirect),
-      is_caller ? call.reply.protocol() : peer.protocol, peer.library_name, peer.library_version);
+      is_caller ? caller->reply.protocol() : peer.protocol, peer.library_name, peer.library_version);
 }
 
 /// Which clients LIST and KILL mean.
@@ -101,70 +103,97 @@ struct ClientFilter {
   }
 
   /// `visit` must not suspend. May yield between clients.
-  void ForEach(RedisCall& call, FunctionRef<void(uint64_t, RedisPeer&)> visit) const {
-    for (auto next = call.shared.peers.begin(); next != call.shared.peers.end();) {
+  void ForEach(RedisShared& shared, const RedisCall* caller, FunctionRef<void(uint64_t, RedisPeer&)> visit) const {
+    for (auto next = shared.peers.begin(); next != shared.peers.end();) {
       const uint64_t number = next->first;
       RedisPeer& peer = next->second;
-      if (!peer.killed && (!skips_caller || number != call.client) && (ids.empty() || ids.contains(number)) &&
-          (!local_address || *local_address == call.shared.address) && (!address || *address == peer.address) &&
+      const bool is_skipped = skips_caller && caller != nullptr && number == caller->client;
+      if (!peer.killed && !is_skipped && (ids.empty() || ids.contains(number)) &&
+          (!local_address || *local_address == shared.address) && (!address || *address == peer.address) &&
           (!user || *user == RedisUserName(*peer.choices)) &&
           (!type || *type == (peer.has_channels() ? "pubsub" : "normal"))) {
         visit(number, peer);
       }
       YieldAfterWork(2 + WorkOfBytes(peer.choices->name.size()));
-      next = call.shared.peers.upper_bound(number);
+      next = shared.peers.upper_bound(number);
     }
   }
 };
 
-Status ListClients(RedisCall& call) {
-  ClientFilter filter;
-  const TrashOnExit free_ids(call.trash(), filter.ids);
-  if (call.size() == 3 || (call.size() > 4 && !IsWord(call[2], "ID"))) return RedisSyntaxError();
-  for (size_t i = 3; i < call.size(); ++i) {
-    ORRERY_RETURN_IF_ERROR(filter.Add(call[2], call[i]));
+using ClientWords = std::span<const Bytes>;
+
+Result<Bytes> ListClients(RedisShared& shared, const RedisCall* caller, ClientWords words, ClientFilter& filter) {
+  if (words.size() == 3 || (words.size() > 4 && !IsWord(words[2], "ID"))) return RedisSyntaxError();
+  for (size_t i = 3; i < words.size(); ++i) {
+    ORRERY_RETURN_IF_ERROR(filter.Add(words[2], words[i]));
+    YieldAfterWork();
   }
   Bytes lines;
-  filter.ForEach(call, [&](uint64_t id, RedisPeer& peer) { lines += DescribeClient(call, id, peer); });
-  call.reply.Verbatim(lines);
-  return Status::Ok();
+  filter.ForEach(shared, caller,
+                 [&](uint64_t id, RedisPeer& peer) { lines += DescribeClient(shared, caller, id, peer); });
+  return lines;
 }
 
-Status KillClients(RedisCall& call) {
-  const bool by_address_only = call.size() == 3;
-  if (!by_address_only && call.size() % 2 != 0) return RedisSyntaxError();
+/// Returns an empty line for each client that it has killed.
+Result<Bytes> KillClients(RedisShared& shared, const RedisCall* caller, ClientWords words) {
+  const bool by_address_only = words.size() == 3;
+  if (!by_address_only && words.size() % 2 != 0) return RedisSyntaxError();
   ClientFilter filter{.skips_caller = !by_address_only};
-  if (by_address_only) filter.address = call[2];
-  for (size_t i = 2; i + 1 < call.size(); i += 2) {
-    if (IsWord(call[i], "ID")) filter.ids.clear();  // Of each option the last one counts.
-    ORRERY_RETURN_IF_ERROR(filter.Add(call[i], call[i + 1]));
+  if (by_address_only) filter.address = words[2];
+  for (size_t i = 2; i + 1 < words.size(); i += 2) {
+    if (IsWord(words[i], "ID")) filter.ids.clear();  // Of each option the last one counts.
+    ORRERY_RETURN_IF_ERROR(filter.Add(words[i], words[i + 1]));
   }
-  int64_t killed = 0;
-  filter.ForEach(call, [&killed](uint64_t, RedisPeer& peer) {
+  Bytes lines;
+  filter.ForEach(shared, caller, [&lines](uint64_t, RedisPeer& peer) {
     if (peer.connection == nullptr) return;
     peer.killed = true;
     peer.connection->End();
-    ++killed;
+    lines += '\n';
   });
-  if (by_address_only && killed == 0) return RedisError("ERR No such client");
-  return by_address_only ? call.ReplyOk() : call.ReplyInteger(killed);
+  return lines;
 }
 
-Status UnblockClient(RedisCall& call) {
-  const bool fails = call.size() == 4 && IsWord(call[3], "ERROR");
-  if (call.size() == 4 && !fails && !IsWord(call[3], "TIMEOUT")) {
+/// Returns an empty line if the client was blocked.
+Result<Bytes> UnblockClient(RedisShared& shared, ClientWords words) {
+  const bool fails = words.size() == 4 && IsWord(words[3], "ERROR");
+  if (words.size() == 4 && !fails && !IsWord(words[3], "TIMEOUT")) {
     return RedisError("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
   }
-  ORRERY_ASSIGN_OR_RETURN(const int64_t id, RequireInteger(call[2]));
-  const auto peer = call.shared.peers.find(static_cast<uint64_t>(id));
-  RedisWaits::Waiter* const waiter = peer == call.shared.peers.end() ? nullptr : peer->second.waiter;
-  const bool blocked = waiter != nullptr && !waiter->unblocked;
-  if (blocked) {
-    waiter->unblocked = fails ? RedisError("UNBLOCKED client unblocked via CLIENT UNBLOCK") : Status::Ok();
-    waiter->notified = true;
-    waiter->changed.NotifyAll();
+  ORRERY_ASSIGN_OR_RETURN(const int64_t id, RequireInteger(words[2]));
+  const auto peer = shared.peers.find(static_cast<uint64_t>(id));
+  RedisWaits::Waiter* const waiter = peer == shared.peers.end() ? nullptr : peer->second.waiter;
+  if (waiter == nullptr || waiter->unblocked) return Bytes();
+  waiter->unblocked = fails ? RedisError("UNBLOCKED client unblocked via CLIENT UNBLOCK") : Status::Ok();
+  waiter->notified = true;
+  waiter->changed.NotifyAll();
+  return Bytes("\n");
+}
+
+/// Whether the words are a LIST, a KILL or an UNBLOCK, which concern other clients.
+bool SelectsClients(ClientWords words) {
+  return words.size() >= 2 && (IsWord(words[1], "LIST") || (IsWord(words[1], "KILL") && words.size() >= 3) ||
+                               (IsWord(words[1], "UNBLOCK") && (words.size() == 3 || words.size() == 4)));
+}
+
+/// Returns a line for each client of this process that the command concerned. `listed` is empty, and is filled by
+/// LIST. Requires: SelectsClients(words).
+Result<Bytes> ActOnClients(RedisShared& shared, const RedisCall* caller, ClientWords words, ClientFilter& listed) {
+  if (IsWord(words[1], "LIST")) return ListClients(shared, caller, words, listed);
+  return IsWord(words[1], "KILL") ? KillClients(shared, caller, words) : UnblockClient(shared, words);
+}
+
+Status ActOnClientsOfNode(RedisCall& call) {
+  ClientFilter listed;
+  const TrashOnExit free_ids(call.trash(), listed.ids);
+  ORRERY_ASSIGN_OR_RETURN(Bytes lines, ActOnClients(call.shared, &call, call.words, listed));
+  lines += ActOnRedisClientsOfOtherShards(call.shared, call.words);
+  if (IsWord(call[1], "LIST")) {
+    call.reply.Verbatim(lines);
+    return Status::Ok();
   }
-  return call.ReplyInteger(blocked ? 1 : 0);
+  if (!IsWord(call[1], "KILL") || call.size() != 3) return call.ReplyInteger(lines.size());
+  return lines.empty() ? RedisError("ERR No such client") : call.ReplyOk();
 }
 
 Status ChooseReplies(RedisCall& call) {
@@ -199,18 +228,22 @@ Status SetRedisClientName(RedisCall& call, const Bytes& name) {
   return Status::Ok();
 }
 
+Result<Bytes> ActOnRedisClientsForOtherShard(RedisShared& shared, std::span<const Bytes> words) {
+  if (!SelectsClients(words)) return RedisSyntaxError();
+  ClientFilter listed;
+  return ActOnClients(shared, nullptr, words, listed);
+}
+
 Status RunRedisClient(RedisCall& call) {
   const Bytes& what = call[1];
-  if (IsWord(what, "LIST")) return ListClients(call);
+  if (SelectsClients(call.words)) return ActOnClientsOfNode(call);
   if (IsWord(what, "REPLY") && call.size() == 3) return ChooseReplies(call);
-  if (IsWord(what, "KILL") && call.size() >= 3) return KillClients(call);
-  if (IsWord(what, "UNBLOCK") && (call.size() == 3 || call.size() == 4)) return UnblockClient(call);
   if (IsWord(what, "ID") && call.size() == 2) return call.ReplyInteger(call.client);
   if (IsWord(what, "GETNAME") && call.size() == 2) {
     return call.choices.name.empty() ? call.ReplyNull() : call.ReplyBulk(call.choices.name);
   }
   if (IsWord(what, "INFO") && call.size() == 2) {
-    call.reply.Verbatim(DescribeClient(call, call.client, call.shared.peers.at(call.client)));
+    call.reply.Verbatim(DescribeClient(call.shared, &call, call.client, call.shared.peers.at(call.client)));
     return Status::Ok();
   }
   if (IsWord(what, "NO-EVICT") && call.size() == 3) {

@@ -11,6 +11,8 @@ namespace orrery {
 
 Status RunRedisAcl(RedisCall& call);
 Status RunRedisClient(RedisCall& call);
+/// RedisStoreState::act_on_clients.
+Result<Bytes> ActOnRedisClientsForOtherShard(RedisShared& shared, std::span<const Bytes> words);
 /// The subcommands of CLIENT for client-side caching, and the error for all unknown ones.
 Status RunRedisTracking(RedisCall& call);
 Status RunRedisCommand(RedisCall& call);
