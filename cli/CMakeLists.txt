@@ -49,5 +49,5 @@ install(TARGETS orrery RUNTIME DESTINATION bin)
 orrery_test(orrery_cli_test
   SOURCES
     backup/record_sorter_test.cc cli_test.cc common/moment_test.cc kv/load_test.cc kv/records_test.cc serve/open_ports_test.cc
-    ctl/reconcile_plan_test.cc serve/store_shards_test.cc serve/this_machine_test.cc
+    ctl/reconcile_plan_test.cc serve/store_shards_test.cc
   LIBRARIES orrery_cli)

@@ -8,7 +8,7 @@ orrery_library(orrery_real
     real_log.cc real_network.cc real_offload.cc real_process.cc profile/resident_memory.cc real_rocks_host.cc real_stream.cc
     tls/tls_identity.cc tls/tls_stream.cc net/twin_watch.cc
     profile/cpu_profiler.cc profile/heap_profiler.cc faulty_env.cc net/frame_guard.cc net/dialer.cc net/resolver.cc loop_thread.cc owner_guard.cc owner_only_env.cc private_file.cc profile/turn_meter.cc
-    cores.cc
+    cgroups.cc cores.cc
     tls/certificate_name.cc tls/certificate_watch.cc tls/cluster_tls.cc net/connection_tls.cc tls/tls_channel.cc real_network_handshake.cc
     directory_sync.cc no_wait_files.cc
   LIBRARIES orrery_runtime orrery_encryption orrery_fiber orrery_posix spdlog::spdlog Threads::Threads OpenSSL::SSL ${ORRERY_ROCKSDB_LIBRARY} ${CMAKE_DL_LIBS}
@@ -20,7 +20,7 @@ orrery_library(orrery_test_certificates SOURCES tls/test_certificates.cc LIBRARI
 
 orrery_test(orrery_real_test
   SOURCES address_test.cc net/frame_test.cc net/out_queue_test.cc real_disk_test.cc real_network_test.cc real_process_test.cc
-    cores_test.cc tls/tls_stream_test.cc net/twin_watch_test.cc no_wait_files_test.cc
+    cgroups_test.cc tls/tls_stream_test.cc net/twin_watch_test.cc no_wait_files_test.cc
     event_loop_test.cc net/frame_pool_test.cc loop_thread_test.cc profile/turn_meter_test.cc
     tls/certificate_authority_test.cc tls/cluster_tls_test.cc
   LIBRARIES orrery_real orrery_test_certificates orrery_certificate_authority)

@@ -4,11 +4,11 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <fstream>
 #include <sstream>
 
 #include "runtime/base/parse_digits.h"
+#include "runtime/real/cgroups.h"
 
 namespace orrery {
 namespace {
@@ -20,40 +20,12 @@ cpu_set_t AffinityMask() {
   return mask;
 }
 
-/// Returns 0 unless the group has a quota.
-double QuotaOfGroup(const std::string& folder) {
-  double quota = 0;
-  double period = 0;
-  if (!(std::ifstream(folder + "/cpu.max") >> quota >> period)) {
-    std::ifstream(folder + "/cpu.cfs_quota_us") >> quota;
-    std::ifstream(folder + "/cpu.cfs_period_us") >> period;
-  }
-  return quota > 0 && period > 0 ? quota / period : 0;
-}
-
 }  // namespace
-
-double CgroupCpuQuota(const std::string& membership, const std::string& root) {
-  double lowest = 0;
-  std::ifstream groups(membership);
-  for (std::string id, controllers, path;
-       std::getline(groups, id, ':') && std::getline(groups, controllers, ':') && std::getline(groups, path);) {
-    if (!controllers.empty() && ("," + controllers + ",").find(",cpu,") == std::string::npos) continue;
-    for (std::filesystem::path group = path;; group = group.parent_path()) {
-      const double quota = QuotaOfGroup(root + (controllers.empty() ? "" : "/cpu") + group.string());
-      if (quota > 0 && (lowest == 0 || quota < lowest)) lowest = quota;
-      if (group == group.parent_path()) break;
-    }
-  }
-  return lowest;
-}
 
 uint32_t UsableCores() {
   const cpu_set_t mask = AffinityMask();
   auto cores = static_cast<double>(CPU_COUNT(&mask) > 0 ? CPU_COUNT(&mask) : sysconf(_SC_NPROCESSORS_ONLN));
-  if (const double quota = CgroupCpuQuota("/proc/self/cgroup", "/sys/fs/cgroup"); quota > 0) {
-    cores = std::min(cores, quota);
-  }
+  if (const double quota = CgroupCpuQuota(); quota > 0) cores = std::min(cores, quota);
   return static_cast<uint32_t>(std::max(cores, 1.0));
 }
 

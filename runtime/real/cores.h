@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
 
 #include "runtime/base/time.h"
 
@@ -14,9 +13,5 @@ uint32_t UsableCores();
 /// The sum of the times for which the cores of the affinity mask have been idle since the machine started. 0 if the
 /// kernel does not say.
 Duration IdleCoreTime();
-
-/// The lowest CPU quota, in cores, of the control groups in the file `membership` (as /proc/self/cgroup) and of their
-/// ancestors, version 1 or 2, as mounted at `root`. 0: there is none.
-double CgroupCpuQuota(const std::string& membership, const std::string& root);
 
 }  // namespace orrery
