@@ -11,6 +11,10 @@
 
 namespace orrery {
 
+std::string ShardFolderName(uint32_t number) {
+  return fmt::format("{}{}", kShardFolderPrefix, number);
+}
+
 Status RaisePort(std::string& address, uint32_t by) {
   if (address.empty()) return Status::Ok();
   const size_t digits = address.rfind(':') + 1;
@@ -37,7 +41,7 @@ Result<ClusterStore> ShardOf(const ClusterStore& first, uint32_t number) {
   shard.shard = number;
   shard.shard_of = first.id;
   shard.labels[kShardLabel] = std::to_string(number);
-  if (!first.data_directory.empty()) shard.data_directory += fmt::format("/{}{}", kShardFolderPrefix, number);
+  if (!first.data_directory.empty()) shard.data_directory += "/" + ShardFolderName(number);
   std::erase_if(shard.doors, [](const auto& door) { return !IsRedisDoor(door.first) && door.first != kTikvDoor; });
   for (std::string* address : {&shard.address, &shard.listen_address, &shard.status_address}) {
     ORRERY_RETURN_IF_ERROR(RaisePort(*address, number));

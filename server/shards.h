@@ -13,6 +13,9 @@ inline constexpr uint64_t kShardIdStep = 1000;
 inline constexpr uint32_t kShardsMax = 64;
 inline constexpr uint64_t kShardMemoryBytesMin = uint64_t{256} << 20;
 
+/// The name of the folder of shard `number`, within the first shard's. Pure.
+std::string ShardFolderName(uint32_t number);
+
 /// Adds `by` to the port of `address`, unless that is empty. kInvalidArgument if the port would be too high. Requires:
 /// a valid address. Pure.
 Status RaisePort(std::string& address, uint32_t by);

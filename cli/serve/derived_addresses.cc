@@ -84,6 +84,22 @@ std::string RememberedTikvAddress(const StoreConfig& config, const std::string& 
 
 }  // namespace
 
+void ApplyDoorFlags(const ClusterConfig& cluster, const StoreArguments& arguments, Doors& doors) {
+  for (const auto& [protocol, address] : arguments.client_addresses) {
+    if (!address.empty()) doors[protocol] = address;
+    if (address == kNoAddress) doors.erase(protocol);
+  }
+  CompleteRedisClusterDoor(cluster, doors);
+}
+
+void CompleteRedisClusterDoor(const ClusterConfig& cluster, Doors& doors) {
+  if (!doors.contains(kRedisDoor)) {
+    doors.erase(kRedisClusterDoor);
+  } else if (!cluster.redis_cluster_address.empty()) {
+    doors.try_emplace(kRedisClusterDoor, RedisClusterAddressOf(cluster.redis_cluster_address, doors.at(kRedisDoor)));
+  }
+}
+
 bool LacksTikvAddress(const ClusterConfig& cluster, const StoreConfig& config) {
   if (!config.stores_data || cluster.placement.members.empty() || FirstTikvStore(cluster) == nullptr) return false;
   const ClusterStore* listed = cluster.Find(config.store);

@@ -3,9 +3,16 @@
 #include <set>
 #include <string>
 
+#include "cli/serve/store_arguments.h"
 #include "server/store_config.h"
 
 namespace orrery::cli {
+
+/// Opens, moves and closes `doors` as the flags say, and completes them with CompleteRedisClusterDoor. Pure.
+void ApplyDoorFlags(const ClusterConfig& cluster, const StoreArguments& arguments, Doors& doors);
+/// Adds or removes the door at redis.cluster_address. Must follow every change of the Redis address, on which it
+/// depends. Pure.
+void CompleteRedisClusterDoor(const ClusterConfig& cluster, Doors& doors);
 
 /// Whether the store must serve TiKV's clients although the cluster's file gives it no address for them: other stores
 /// have one, and these clients connect to whichever store leads a region.

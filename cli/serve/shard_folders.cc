@@ -3,7 +3,6 @@
 #include <atomic>
 #include <string>
 
-#include "runtime/disk.h"
 #include "runtime/real/real_disk.h"
 #include "server/shards.h"
 #include "storage/store_ident.h"
@@ -40,7 +39,7 @@ ShardFolder LookAtShardFolder(const std::filesystem::path& folder) {
 
 uint32_t CountShards(const std::filesystem::path& first) {
   for (uint32_t number = kShardsMax - 1; number > 0; --number) {
-    const std::filesystem::path folder = first / (std::string(kShardFolderPrefix) + std::to_string(number));
+    const std::filesystem::path folder = first / ShardFolderName(number);
     if (PathExists(folder / kStoreIdentFile) || PathExists(MarkOfShardFolder(folder))) return number + 1;
   }
   return 1;
@@ -49,7 +48,7 @@ uint32_t CountShards(const std::filesystem::path& first) {
 std::vector<std::filesystem::path> UnusedShardFolders(const std::filesystem::path& first, uint32_t shards) {
   std::vector<std::filesystem::path> unused;
   for (uint32_t number = shards; number < kShardsMax; ++number) {
-    const std::filesystem::path folder = first / (std::string(kShardFolderPrefix) + std::to_string(number));
+    const std::filesystem::path folder = first / ShardFolderName(number);
     if (PathExists(folder / kStoreIdentFile)) unused.push_back(folder);
   }
   return unused;

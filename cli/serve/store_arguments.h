@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "runtime/base/parse_digits.h"
 #include "server/store_config.h"
 
 namespace orrery::cli {
@@ -27,6 +28,9 @@ struct ShardArguments {
   std::optional<uint32_t> number;
   /// The command line for those processes, without --shards, --id and --new.
   std::vector<std::string> words;
+
+  /// How many shards run together with this process, itself included.
+  uint32_t running() const { return number ? ParseDigits<uint32_t>(count).value_or(0) : 1; }
 };
 
 /// The command line of `orrery store` and `orrery pd`. An empty string means that the flag was not given.

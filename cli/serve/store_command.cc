@@ -56,15 +56,6 @@ LogLevel LevelOf(const std::string& name) {
   return name == "error" ? LogLevel::kError : LogLevel::kInfo;
 }
 
-/// Must follow every change of the Redis address, on which it depends.
-void CompleteRedisClusterDoor(const ClusterConfig& cluster, Doors& doors) {
-  if (!doors.contains(kRedisDoor)) {
-    doors.erase(kRedisClusterDoor);
-  } else if (!cluster.redis_cluster_address.empty()) {
-    doors.try_emplace(kRedisClusterDoor, RedisClusterAddressOf(cluster.redis_cluster_address, doors.at(kRedisDoor)));
-  }
-}
-
 /// The store's own configuration; a store that is not in the file may still join with --address.
 Result<StoreConfig> ConfigOf(ClusterConfig cluster, const StoreArguments& arguments) {
   const StoreId id(arguments.id);
@@ -83,17 +74,13 @@ Result<StoreConfig> ConfigOf(ClusterConfig cluster, const StoreArguments& argume
     config.declared.origin = {.kind = StoreOrigin::Kind::kJoined};
     config.declared.insists = arguments.insists;
     config.declared.shard = arguments.shards.number.value_or(0);
-    config.declared.shards = arguments.shards.number ? static_cast<uint32_t>(std::stoi(arguments.shards.count)) : 1;
+    config.declared.shards = arguments.shards.running();
     config.options.memory_bytes /= config.declared.shards;
   }
   if (!arguments.address.empty()) config.address = arguments.address;
   if (!arguments.status_address.empty()) config.status_address = arguments.status_address;
   if (config.status_address == kNoAddress) config.status_address.clear();
-  for (const auto& [protocol, address] : arguments.client_addresses) {
-    if (!address.empty()) config.doors[protocol] = address;
-    if (address == kNoAddress) config.doors.erase(protocol);
-  }
-  CompleteRedisClusterDoor(cluster, config.doors);
+  ApplyDoorFlags(cluster, arguments, config.doors);
   config.listed_doors[id] = config.doors;
   for (const std::string& label : arguments.labels) {
     const size_t equals = label.find('=');
@@ -146,13 +133,11 @@ Status AddLocalOptions(const ClusterConfig& cluster, const StoreArguments& argum
   return unlocks.Wrap("data directory " + options.data_directory);
 }
 
-Result<RealOptions> ProcessOptions(const ClusterConfig& cluster, const StoreConfig& config,
-                                   const StoreArguments& arguments) {
+Result<RealOptions> ProcessOptions(const StoreSettings& settings, const StoreConfig& config) {
+  const ClusterConfig& cluster = settings.cluster;
+  const StoreArguments& arguments = settings.arguments;
   RealOptions options{.cluster = config.cluster, .node = NodeIdOf(config.store), .listen_address = config.address};
-  options.data_directory = arguments.data_directory;
-  if (const ClusterStore* store = cluster.Find(config.store); store != nullptr && options.data_directory.empty()) {
-    options.data_directory = store->data_directory;
-  }
+  options.data_directory = settings.DataDirectory();
   if (options.data_directory.empty()) {
     return Status(StatusCode::kInvalidArgument, "store " + ToString(config.store) +
                                                     " has no data directory: specify --data-dir, or data_dir in " +
@@ -262,7 +247,7 @@ Status RunStoreOnce(const StoreSettings& settings, StartSequence& sequence) {
   CreateIfMarked(arguments.new_marker, config);
   ORRERY_ASSIGN_OR_RETURN(config.redis_password, RedisPassword(cluster));
   config.auth.derive_key = DerivePasswordKey;
-  ORRERY_ASSIGN_OR_RETURN(RealOptions options, ProcessOptions(cluster, config, arguments));
+  ORRERY_ASSIGN_OR_RETURN(RealOptions options, ProcessOptions(settings, config));
   config.has_master_keys = !options.encryption.master_keys.empty();
   ORRERY_RETURN_IF_ERROR(CheckDataFormat(options.data_directory));
   std::string listen_address = arguments.listen_address;
@@ -301,8 +286,10 @@ Status RunStoreOnce(const StoreSettings& settings, StartSequence& sequence) {
   TuneAllocator(config.options.memory_bytes);
   if (!IsOptimized()) ORRERY_LOG(process->runtime().log, LogLevel::kWarn, "store", "{}", kUnoptimizedWarning);
   WarnOfOpenPorts(process->runtime().log, config, options);
-  for (const std::string& warning : UnservedShardWarnings(options.data_directory, config.declared.shards)) {
-    if (config.declared.shards == 1) ORRERY_LOG(process->runtime().log, LogLevel::kWarn, "store", "{}", warning);
+  if (config.declared.shards == 1) {  // The supervisor of several shards warns for them.
+    for (const std::string& warning : UnservedShardWarnings(options.data_directory, 1)) {
+      ORRERY_LOG(process->runtime().log, LogLevel::kWarn, "store", "{}", warning);
+    }
   }
   if (lacks_tikv_address) ORRERY_RETURN_IF_ERROR(RememberTikvAddress(config, options.data_directory));
   ORRERY_ASSIGN_OR_RETURN(Runtime* const client, process->AddClient(SearchOptions(cluster, config.store)));

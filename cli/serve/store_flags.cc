@@ -11,7 +11,6 @@
 #include "cli/common/log_options.h"
 #include "cli/serve/store_settings.h"
 #include "cli/serve/store_shards.h"
-#include "runtime/base/parse_digits.h"
 #include "server/redis/cluster/door_name.h"
 
 namespace orrery::cli {
@@ -137,8 +136,7 @@ void FinishStoreFlags(const CLI::App& command, StoreArguments& arguments) {
   if (arguments.id == 0 && !Joins(arguments)) {
     throw CLI::ValidationError(arguments.only_pd ? "--id is required" : "--id is required, unless --join is given");
   }
-  if (arguments.shards.number &&
-      *arguments.shards.number >= ParseDigits<uint32_t>(arguments.shards.count).value_or(0)) {
+  if (arguments.shards.number >= arguments.shards.running()) {
     throw CLI::ValidationError("--shard is set by --shards itself: leave it out");
   }
   arguments.shards.words = WordsForShards(command);

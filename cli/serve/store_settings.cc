@@ -219,7 +219,7 @@ Status ListShards(const StoreArguments& arguments, toml::table& root) {
       return WrongSetting(
           "--shards: the cluster file sets shards for this store: use `orrery host`, or remove that key");
     }
-    store.as_table()->insert_or_assign("shards", std::stoi(arguments.shards.count));
+    store.as_table()->insert_or_assign("shards", int64_t{arguments.shards.running()});
     return Status::Ok();
   }
   return WrongSetting("--shards needs --join, or a store that the cluster file lists");
@@ -252,6 +252,11 @@ Result<ClusterConfig> Configure(toml::table& root, const StoreArguments& argumen
 }
 
 }  // namespace
+
+std::string StoreSettings::DataDirectory() const {
+  const ClusterStore* const listed = cluster.Find(StoreId(arguments.id));
+  return !arguments.data_directory.empty() || listed == nullptr ? arguments.data_directory : listed->data_directory;
+}
 
 void StoreSettings::TakePlace(const joining::Place& place) {
   arguments.id = place.store.value();

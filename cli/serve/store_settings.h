@@ -16,6 +16,8 @@ struct StoreSettings {
   /// With `join` it has a stand-in for the cluster's id and for its stores, until TakePlace.
   ClusterConfig cluster;
 
+  /// --data-dir, or else the directory in the cluster file. Empty if neither names one.
+  std::string DataDirectory() const;
   /// Makes these the settings of the store that has found `place`.
   void TakePlace(const joining::Place& place);
 };

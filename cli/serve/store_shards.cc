@@ -7,12 +7,12 @@
 #include <utility>
 
 #include "api/pd/labels.h"
+#include "cli/serve/derived_addresses.h"
 #include "cli/serve/shard_folders.h"
 #include "cli/serve/supervisor.h"
 #include "cli/serve/this_machine.h"
 #include "runtime/base/parse_digits.h"
 #include "runtime/base/random.h"
-#include "runtime/disk.h"
 #include "runtime/real/cores.h"
 #include "server/redis/cluster/door_name.h"
 #include "server/shards.h"
@@ -21,12 +21,6 @@ namespace orrery::cli {
 namespace {
 
 constexpr char kAutoShards[] = "auto";
-
-std::string DataDirectoryOf(const StoreSettings& settings) {
-  const ClusterStore* const listed = settings.cluster.Find(StoreId(settings.arguments.id));
-  const bool is_given = !settings.arguments.data_directory.empty() || listed == nullptr;
-  return is_given ? settings.arguments.data_directory : listed->data_directory;
-}
 
 /// The limit for all shards together; 0 if it is not known.
 uint64_t MemoryOfAllShards(const StoreSettings& settings) {
@@ -68,7 +62,7 @@ Status MoveToFurtherShard(StoreArguments& arguments, uint32_t number) {
     if (*address != kNoAddress) ORRERY_RETURN_IF_ERROR(RaisePort(*address, number).Wrap("--shards"));
   }
   for (const char* const door : {kPdDoor, kPdRawDoor, kPdV2Door}) arguments.client_addresses[door] = kNoAddress;
-  const std::string name = fmt::format("{}{}", kShardFolderPrefix, number);
+  const std::string name = ShardFolderName(number);
   if (!arguments.data_directory.empty()) arguments.data_directory += "/" + name;
   for (std::string* path : {&arguments.log.path, &arguments.log.slow_path}) {
     if (!path->empty()) *path += "." + name;
@@ -82,15 +76,7 @@ std::vector<std::string> SharedAddressesOf(const StoreSettings& settings) {
   const ClusterStore* const listed =
       settings.join.empty() ? settings.cluster.Find(StoreId(settings.arguments.id)) : nullptr;
   Doors doors = listed == nullptr ? Doors() : listed->doors;
-  if (const auto given = settings.arguments.client_addresses.find(kRedisDoor);
-      given != settings.arguments.client_addresses.end() && !given->second.empty()) {
-    doors[kRedisDoor] = given->second;
-    if (given->second == kNoAddress) return {};
-  }
-  if (doors.contains(kRedisDoor) && !settings.cluster.redis_cluster_address.empty()) {
-    doors.try_emplace(kRedisClusterDoor,
-                      RedisClusterAddressOf(settings.cluster.redis_cluster_address, doors.at(kRedisDoor)));
-  }
+  ApplyDoorFlags(settings.cluster, settings.arguments, doors);
   std::vector<std::string> addresses;
   for (const auto& [door, address] : doors) {
     if (IsRedisDoor(door)) addresses.push_back(address);
@@ -115,7 +101,7 @@ Result<uint32_t> WantedShards(const StoreSettings& settings) {
   const std::string& text = settings.arguments.shards.count;
   if (text.empty()) return 1U;
   const uint64_t memory = MemoryOfAllShards(settings);
-  if (text == kAutoShards) return AutomaticShards(UsableCores(), memory, CountShards(DataDirectoryOf(settings)));
+  if (text == kAutoShards) return AutomaticShards(UsableCores(), memory, CountShards(settings.DataDirectory()));
   const uint32_t shards = ParseDigits<uint32_t>(text).value();
   if (shards == 1 || memory == 0 || memory / shards >= kShardMemoryBytesMin) return shards;
   return Status(
@@ -126,10 +112,9 @@ Result<uint32_t> WantedShards(const StoreSettings& settings) {
 
 Status BecomeShard(StoreSettings& settings) {
   StoreArguments& arguments = settings.arguments;
-  const uint32_t shards = ParseDigits<uint32_t>(arguments.shards.count).value();
   const uint32_t number = arguments.shards.number.value();
   ORRERY_RETURN_IF_ERROR(AddShardLabels(arguments, number));
-  arguments.share *= shards;
+  arguments.share *= arguments.shards.running();
   if (number == 0) return Status::Ok();
   for (const ClusterStore& store : settings.cluster.stores) {
     if (store.shard == number && store.shard_of.value() == arguments.id) arguments.id = store.id.value();
@@ -146,7 +131,7 @@ Result<int> RunShards(const StoreArguments& given, uint32_t shards) {
     own.shards.number = number;
     ORRERY_ASSIGN_OR_RETURN(const StoreSettings settings, LoadStoreSettings(own));
     SupervisedStore store{.name = fmt::format("shard {}", number),
-                          .directory = DataDirectoryOf(settings),
+                          .directory = settings.DataDirectory(),
                           .shard = number,
                           .shards = shards,
                           .words = given.shards.words,

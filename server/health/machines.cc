@@ -28,6 +28,30 @@ void ReportUnservedShards(const ClusterFindings& findings, const StoreFindings& 
   }
 }
 
+void ReportIdleCores(const StoreFindings& store, std::vector<Problem>& problems) {
+  const clusterpb::Activity& activity = *store.activity();
+  if (activity.loop_percent() < kFullLoopPercent || activity.idle_core_percent() < kIdleCorePercentMin ||
+      activity.shards() >= activity.cores()) {
+    return;
+  }
+  problems.push_back(
+      {Severity::kNotice, "idle_cores",
+       fmt::format("the event loop of store {} is {} % busy, while {:.1f} of its machine's {} cores are idle",
+                   store.overview.store.value(), activity.loop_percent(), activity.idle_core_percent() / 100.0,
+                   activity.cores()),
+       "restart the stores with --shards auto to use more cores; if `ctl hot` shows one busy key, that cannot help"});
+}
+
+void ReportMissingShards(const ClusterFindings& findings, const StoreFindings& first, std::vector<Problem>& problems) {
+  const uint32_t shards = first.activity()->shards();
+  const size_t registered = WithItsShards(findings, first.overview.store).size();
+  if (registered >= shards || first.process->uptime_ms() < kShardsRegisterWithinMs) return;
+  problems.push_back({Severity::kWarning, "store_not_registered",
+                      fmt::format("only {} of the {} shards of store {} are part of the cluster", registered, shards,
+                                  first.overview.store.value()),
+                      "read the log on its machine, which says why the others wait or stay down"});
+}
+
 }  // namespace
 
 std::vector<StoreId> WithItsShards(const ClusterFindings& findings, StoreId store) {
@@ -58,25 +82,10 @@ std::vector<Problem> DiagnoseMachines(const ClusterFindings& findings) {
   const bool lists_shards = std::ranges::any_of(findings.listed, &ListedStore::is_further_shard);
   for (const StoreFindings& store : findings.stores) {
     if (store.activity() == nullptr) continue;
-    const clusterpb::Activity& activity = *store.activity();
-    const uint64_t id = store.overview.store.value();
-    if (activity.loop_percent() >= kFullLoopPercent && activity.idle_core_percent() >= kIdleCorePercentMin &&
-        activity.shards() < activity.cores()) {
-      problems.push_back(
-          {Severity::kNotice, "idle_cores",
-           fmt::format("the event loop of store {} is {} % busy, while {:.1f} of its machine's {} cores are idle", id,
-                       activity.loop_percent(), activity.idle_core_percent() / 100.0, activity.cores()),
-           "restart the stores with --shards auto to use more cores; if `ctl hot` shows one busy key, that cannot "
-           "help"});
-    }
-    if (activity.shard() == 0) ReportUnservedShards(findings, store, problems);
-    if (activity.shard() != 0 || lists_shards || !findings.pd_reached.ok()) continue;
-    const size_t registered = WithItsShards(findings, store.overview.store).size();
-    if (registered >= activity.shards() || store.process->uptime_ms() < kShardsRegisterWithinMs) continue;
-    problems.push_back(
-        {Severity::kWarning, "store_not_registered",
-         fmt::format("only {} of the {} shards of store {} are part of the cluster", registered, activity.shards(), id),
-         "read the log on its machine, which says why the others wait or stay down"});
+    ReportIdleCores(store, problems);
+    if (store.activity()->shard() != 0) continue;
+    ReportUnservedShards(findings, store, problems);
+    if (!lists_shards && findings.pd_reached.ok()) ReportMissingShards(findings, store, problems);
   }
   return problems;
 }
