@@ -15,6 +15,7 @@ import sys
 import threading
 import time
 import traceback
+from collections.abc import Callable, Iterable
 
 from cpu_limit import usable_cpus
 from process_tree import adopt_orphans, end_descendants
@@ -34,12 +35,55 @@ class Failure(Exception):
     """Something went wrong that its message explains; no traceback wanted."""
 
 
+class Progress:
+    """Once started, it prints a line whenever the script and its children have been silent for a whole period."""
+
+    def __init__(self) -> None:
+        self.step, self.step_began, self.lines_said = "starting", 0.0, 0
+        self._stopped = threading.Event()
+
+    def start(self, logs: Callable[[], Iterable[pathlib.Path]] = tuple, period: float = 20) -> None:
+        """The line quotes the end of the newest of `logs`, if the current step has written to it."""
+        threading.Thread(target=self._watch, args=(logs, period), daemon=True).start()
+
+    def stop(self) -> None:
+        self._stopped.set()
+
+    def _output(self) -> tuple[int, int]:
+        """Changes with any output. That of children shows in the time of the last write, where the system keeps it."""
+        return self.lines_said, os.fstat(1).st_mtime_ns
+
+    def _news(self, logs: Iterable[pathlib.Path]) -> str:
+        with contextlib.suppress(OSError, ValueError, IndexError):  # There may be no log, or an empty one.
+            written, log = max((path.stat().st_mtime, path) for path in logs)
+            if written >= self.step_began:
+                with log.open("rb") as file:
+                    file.seek(max(0, log.stat().st_size - 4096))
+                    return f"  {log.name}: {file.read().decode(errors='replace').strip().splitlines()[-1][:100]}"
+        return ""
+
+    def _watch(self, logs: Callable[[], Iterable[pathlib.Path]], period: float) -> None:
+        erase = "\r\x1b[K" * os.isatty(1)  # Ninja and ctest leave their status line open.
+        before = self._output()
+        while not self._stopped.wait(period):
+            if self._output() == before:
+                line = f"{erase}still at work: {self.step}  [{time.monotonic() - START:.0f} s]{self._news(logs())}\n"
+                with contextlib.suppress(OSError):
+                    os.write(1, line.encode())  # A fork could inherit the lock that print takes.
+            before = self._output()
+
+
+progress = Progress()
+
+
 def say(text=""):
+    progress.lines_said += 1
     print(text, flush=True)
 
 
 def heading(title):
     """With the time since the start."""
+    progress.step, progress.step_began = title, time.time()
     say(f"== {title}  [{time.monotonic() - START:.0f} s]")
 
 
@@ -199,6 +243,9 @@ def show(command, what, **options):
 # --- Building ---------------------------------------------------------------------------------------------------------
 
 def configure(preset, source=ROOT, options=()):
+    folder = pathlib.Path(source, "build", preset)
+    if preset == "release" and not (folder / "build.ninja").exists():
+        say(f"beginning an optimized build in {os.path.relpath(folder, ROOT)}, which takes much longer than that of ci/demo")
     must(["cmake", "--preset", preset, "--log-level=WARNING", *options], f"configuring {preset}", cwd=source)
 
 

@@ -1,4 +1,5 @@
 """What the scripts of ci/ share: errors as sentences, ports, the number of CPUs, the Redis client, the test runner."""
+import os
 import pathlib
 import re
 import socket
@@ -32,6 +33,39 @@ class RunMain(unittest.TestCase):
         for name in names:
             folder = TOOLS if "." in name else common.ROOT / "bench" / "scripts"
             self.assertIn("run_main(", (folder / f"{name.replace('.', '/')}.py").read_text(), name)
+
+
+class Progress(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def test_a_silent_step_is_named_without_a_terminal_and_its_own_log_is_quoted(self):
+        (self.folder / "earlier.log").write_text("of another step\n")
+        os.utime(self.folder / "earlier.log", (1, 1))
+        script = ("import common, pathlib, sys\ncommon.heading('compiling')\n"
+                  "common.progress.start(lambda: pathlib.Path(sys.argv[1]).glob('*.log'), period=0.01)\n"
+                  "common.must(['cat'], 'a silent child', timeout=120)")
+        with subprocess.Popen([sys.executable, "-c", script, self.folder], cwd=TOOLS, stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE, text=True) as process:
+            self.assertIn("== compiling", process.stdout.readline())
+            self.assertRegex(process.stdout.readline(), r"^still at work: compiling  \[\d+ s\]$")
+            (self.folder / "build.log").write_text("[1/9] one\n[2/9] two\n\n")
+            self.assertTrue(any(line.endswith(" s]  build.log: [2/9] two\n") for line in process.stdout))
+            process.communicate()
+
+    def test_only_a_period_without_output_gets_a_line(self):
+        progress = common.Progress()
+        with (mock.patch.object(progress, "_stopped", mock.Mock(wait=mock.Mock(side_effect=[False, False, False, True]))),
+              mock.patch.object(progress, "_output", side_effect=[0, 1, 1, 1, 2, 3, 3]), mock.patch("os.write") as write):
+            progress._watch(tuple, 20)
+        write.assert_called_once()
+
+    def test_an_optimized_build_is_announced_when_it_begins(self):
+        with mock.patch.multiple(common, must=mock.DEFAULT, say=mock.DEFAULT) as mocks:
+            common.configure("quick", self.folder)
+            mocks["say"].assert_not_called()
+            common.configure("release", self.folder)
+        self.assertIn("optimized build", mocks["say"].call_args.args[0])
 
 
 class Warnings(unittest.TestCase):

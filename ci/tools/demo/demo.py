@@ -16,14 +16,13 @@ import argparse
 import collections
 import concurrent.futures
 import json
-import re
 import subprocess
 import sys
 import time
 
 from clusters import DevCluster
-from common import (BUILD, CPUS, ROOT, Failure, build, capture, fresh_folder, heading, must, program, run_main, say, simulate,
-                    start, stop, wait_for)
+from common import (BUILD, CPUS, ROOT, Failure, build, capture, fresh_folder, heading, must, program, progress, run_main, say,
+                    simulate, start, stop, wait_for)
 from demo.demo_backup import back_up_and_restore
 from demo.demo_clients import show_clients
 from demo.demo_data import CONCURRENCY, Load, count_packages, debian_index, generated_index, sample
@@ -62,13 +61,8 @@ class SimulatorBuild:
                                  stdout=log, stderr=subprocess.STDOUT)
 
     def finish(self):
-        while self.process.poll() is None:
-            if sys.stdout.isatty():
-                steps = re.findall(r"^\[(\d+/\d+)", self.log.read_text(errors="replace"), re.MULTILINE)
-                print(f"step {steps[-1] if steps else 0}", end="\r", flush=True)
-            time.sleep(1)
-        stop(self.process)
-        if self.process.returncode != 0:
+        self.process.wait()
+        if stop(self.process) != 0:
             raise Failure(f"orrery-sim was not built: see {self.log.relative_to(ROOT)}")
 
 
@@ -188,6 +182,7 @@ def next_steps(preset):
 
 
 def shell(cluster):
+    progress.stop()
     heading("the cluster stays up; type help, end with ^D")
     say(f"  from elsewhere: {cluster.orrery.relative_to(ROOT)} kv get bash --config {cluster.config.relative_to(ROOT)}")
     # In our own process group, because it owns the terminal.
@@ -205,13 +200,14 @@ def main():
     arguments = parser.parse_args()
     only_release_is_built = not (BUILD / "quick" / "orrery").exists() and (BUILD / "release" / "orrery").exists()
     preset = "release" if arguments.release or (arguments.no_build and only_release_is_built) else "quick"
+    size = SHORT if arguments.short else QUICK if preset == "quick" else FULL
+    progress.start(lambda: (BUILD / size.folder).glob("*-build.log"))
     if arguments.clients:
         return show_clients(shell if arguments.stay else None, arguments.no_build, preset)
 
-    size = SHORT if arguments.short else QUICK if preset == "quick" else FULL
     if not arguments.no_build:
         heading("building the database: some minutes the first time")
-        build(preset, "orrery", quiet=not sys.stdout.isatty())
+        build(preset, "orrery")
     folder = fresh_folder(BUILD / size.folder)
     simulator_build = None if arguments.no_build else SimulatorBuild(folder, preset)
     index = package_index(folder, arguments.short, preset)

@@ -16,7 +16,8 @@ class Demo(unittest.TestCase):
         self.assertEqual(done.exit_code, 0, done.output + done.errors)
         lines = done.output.splitlines()
         self.assertTrue(lines[-1].endswith(".html") and os.path.isfile(lines[-1]), lines[-1])
-        shown = [line for line in lines[:-1] if "too short on this machine" not in line]
+        only_if_slow = ("too short on this machine", "still at work: ")
+        shown = [line for line in lines[:-1] if not any(words in line for words in only_if_slow)]
         self.assertLessEqual(sum(-(-len(line) // SCREEN_COLUMNS) for line in shown), 2 * SCREEN_LINES, done.output)
 
 

@@ -15,7 +15,7 @@ import sys
 import tempfile
 from collections.abc import Sequence
 
-from common import BUILD, ROOT, build, commit, configure, run_main, say, section, stage, start, stop, write_result
+from common import BUILD, ROOT, build, commit, configure, progress, run_main, say, section, stage, start, stop, write_result
 from score import Score
 from suite import changes, tiers
 from suite.catalog import SEEDS_RUN_TWICE, Test, tests_of
@@ -99,6 +99,7 @@ def main() -> int:
                         help="a test that cannot run here fails")
     arguments = parser.parse_args()
     score = Score(may_skip=not arguments.no_skips)
+    progress.start()
     if arguments.changed:
         run_changed(score)
     elif arguments.full or arguments.outside:
