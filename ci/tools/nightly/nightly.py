@@ -10,16 +10,18 @@ Exit code 1 if no stage passed, or if a chosen stage failed, now or in an earlie
 import argparse
 import math
 import os
+import subprocess
 import sys
+import time
 
 import mix
-from common import Failure, choose, commit, run_main, say
+from common import ROOT, START, Failure, choose, commit, progress, run_main, say
 from nightly.campaign import LEDGER
 from nightly.history import History
-from nightly.logs import keep_last_night
-from nightly.night import Night
+from nightly.logs import FOLDER, keep_last_night
+from nightly.night import Night, Stage
 from nightly.runner import Runner
-from nightly.stages import build_programs, stages
+from nightly.stages import PACKAGE_LISTS, build_programs, stages
 from nightly.summary import write_summary
 from rotation import today
 
@@ -29,6 +31,13 @@ def day_and_seed(day, seed):
     if seed is None:
         seed = mix.fresh_seed() if day is None else day
     return today() if day is None else day, seed
+
+
+def install_packages(chosen: list[Stage]) -> None:
+    """ci/deps stays in our session, so that sudo can ask for a password."""
+    lists = sorted({name for stage in chosen for name in PACKAGE_LISTS.get(stage.name, ())})
+    if lists and subprocess.run([ROOT / "ci" / "deps", *lists], check=False).returncode != 0:
+        raise Failure("the packages of the chosen stages are not installed")
 
 
 def main():
@@ -49,8 +58,10 @@ def main():
     say(f"to repeat this night's seeds: {options}")
     runner = Runner()
     runner.catch_signals()
+    install_packages(chosen)
+    installing = float(os.environ.pop("ORRERY_INSTALL_SECONDS", 0)) + time.monotonic() - START  # ci/nightly sets the variable.
     keep_last_night()
-    installing = float(os.environ.pop("ORRERY_INSTALL_SECONDS", 0))  # Set by ci/nightly.
+    progress.start(lambda: FOLDER.glob("*.log"))
     night = Night(arguments.minutes, History(LEDGER / "stages.json"), runner, tested, options, spent=installing)
     try:
         night.run(chosen, build_programs)

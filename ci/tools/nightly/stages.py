@@ -29,6 +29,19 @@ FULL_SANITIZERS = 900
 FULL_BENCHMARKS = 900
 FULL_CHECKERS = 600
 FULL_MUTATION = 900
+# The lists ci/packages-NAME.txt that a stage needs besides ci/packages.txt.
+PACKAGE_LISTS = {
+    "checkers": ("nightly",),
+    "tests": ("test", "lint", "outside"),
+    "mutation": ("nightly",),
+    "clients": ("test", "redis"),
+    "kubernetes": ("deb", "kubernetes"),
+    "benchmarks": ("test", "bench", "outside"),
+    "fuzzing": ("nightly",),
+    "sanitizers": ("test", "lint", "outside"),
+    "coverage": ("nightly",),
+    "analyzer": ("lint",),
+}
 
 
 def part_words(done: list[str], everything: Collection[str], kind: str) -> str:
