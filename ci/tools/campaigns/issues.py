@@ -44,10 +44,13 @@ def all_failures() -> dict[str, Entry]:
 
 
 def existing_issues() -> dict[str, Any]:
-    """By the id of their failure, which their text begins with, so that people may change the title."""
-    listed = json.loads(gh("issue", "list", "--label", LABEL, "--state", "all", "--limit", 100_000,
-                           "--json", "number,state,closedAt,body,labels"))
-    return {mark[1]: issue for issue in listed if (mark := MARK.match(issue["body"]))}
+    """By the id of their failure, which their text begins with, so that people may change the title.
+
+    `gh issue list --label` would ask the search index, which can lack a new issue."""
+    path = f"repos/{{owner}}/{{repo}}/issues?labels={LABEL}&state=all&per_page=100"
+    lines = gh("api", path, "--paginate", "--jq", ".[] | @json")
+    listed = (json.loads(line) for line in lines.split("\n") if line)
+    return {mark[1]: issue for issue in listed if "pull_request" not in issue and (mark := MARK.match(issue["body"] or ""))}
 
 
 def facts(entry: Entry) -> str:
@@ -64,7 +67,7 @@ def description(entry: Entry) -> str:
 
 def was_seen_after_closing(issue: Any, entry: Entry) -> bool:
     """By the date, because a night that ends after the issue was closed may have begun before the fix."""
-    return bool(issue["state"] == "CLOSED" and entry["last_seen"]["label"][:10] > issue["closedAt"][:10])
+    return bool(issue["state"] == "closed" and entry["last_seen"]["label"][:10] > issue["closed_at"][:10])
 
 
 def update(issue: Any, entry: Entry) -> None:
@@ -76,7 +79,7 @@ def update(issue: Any, entry: Entry) -> None:
         say(f"{entry['id']} is gone: issue {number}")
     elif entry["state"] == "open" and not entry["known"] and (said_gone or was_seen_after_closing(issue, entry)):
         gh("issue", "comment", number, body=f"This failure has occurred again.\n\n{description(entry)}")
-        if issue["state"] == "CLOSED":
+        if issue["state"] == "closed":
             gh("issue", "reopen", number)
         if said_gone:
             gh("issue", "edit", number, "--remove-label", GONE_LABEL)

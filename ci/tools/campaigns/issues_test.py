@@ -15,18 +15,22 @@ body = pathlib.Path(options["--body-file"]).read_text() if "--body-file" in opti
 assert len(body) <= 65536 and len(options.get("--title", "")) <= 256
 if words[0] == "label":
     (folder / words[2]).touch()
-elif words[1] == "list":
-    print(json.dumps([one for one in issues if {"name": options["--label"]} in one["labels"]]))
+elif words[0] == "api":
+    query = dict(pair.split("=") for pair in words[1].removeprefix("repos/{owner}/{repo}/issues?").split("&"))
+    listed = [one for one in reversed(issues) if {"name": query["labels"]} in one["labels"]
+              and query.get("state", "open") in ("all", one["state"])]
+    for one in listed if "--paginate" in words else listed[:int(query["per_page"])]:
+        print(json.dumps(one))
 elif words[1] == "create":
     assert (folder / options["--label"]).exists()
-    issues.append({"number": len(issues) + 1, "state": "OPEN", "title": options["--title"], "body": body, "comments": [],
+    issues.append({"number": len(issues) + 1, "state": "open", "title": options["--title"], "body": body, "comments": [],
                    "labels": [{"name": options["--label"]}]})
 else:
     issue = issues[int(words[2]) - 1]
     if words[1] == "comment":
         issue["comments"].append(body)
     elif words[1] == "reopen":
-        issue["state"] = "OPEN"
+        issue["state"] = "open"
     elif "--add-label" in options:
         assert (folder / options["--add-label"]).exists()
         issue["labels"].append({"name": options["--add-label"]})
@@ -59,7 +63,7 @@ class Issues(unittest.TestCase):
 
     def close_first(self):
         first, *others = json.loads(self.state.read_text())
-        closed = {"state": "CLOSED", "closedAt": "2026-01-01T02:00:00Z", "title": "A better title"}
+        closed = {"state": "closed", "closed_at": "2026-01-01T02:00:00Z", "title": "A better title"}
         self.state.write_text(json.dumps([first | closed, *others]))
 
     def test_an_issue_follows_its_failure(self):
@@ -70,19 +74,26 @@ class Issues(unittest.TestCase):
         self.assertEqual(self.night(failure(1, "quiet"), system="debian13"), [issue])
         (issue,) = self.night(failure(1, "gone"), system="debian13")
         self.assertEqual((issue["state"], [text.split("\n")[0] for text in issue["comments"]]),
-                         ("OPEN", ["This failure is gone."]))
+                         ("open", ["This failure is gone."]))
         self.assertEqual(self.night(failure(1, "gone")), [issue])
         self.close_first()
-        self.assertEqual(self.night(failure(1, known="An excuse."))[0]["state"], "CLOSED")
+        self.assertEqual(self.night(failure(1, known="An excuse."))[0]["state"], "closed")
         (issue,) = self.night(failure(1))
-        self.assertEqual((issue["state"], len(issue["comments"]), issue["labels"]), ("OPEN", 2, [{"name": "campaign"}]))
+        self.assertEqual((issue["state"], len(issue["comments"]), issue["labels"]), ("open", 2, [{"name": "campaign"}]))
         self.assertEqual(self.night(failure(1)), [issue])
 
     def test_a_closed_issue_is_reopened_only_by_a_later_night(self):
         self.night(failure(1))
         self.close_first()
-        self.assertEqual(self.night(failure(1))[0]["state"], "CLOSED")
-        self.assertEqual(self.night(failure(1, last_seen={"run": "8", "label": "2026-01-02 abd"}))[0]["state"], "OPEN")
+        self.assertEqual(self.night(failure(1))[0]["state"], "closed")
+        self.assertEqual(self.night(failure(1, last_seen={"run": "8", "label": "2026-01-02 abd"}))[0]["state"], "open")
+
+    def test_an_issue_is_found_on_any_page_and_a_pull_request_is_none(self):
+        (issue,) = self.night(failure(1))
+        others = [issue | {"body": None}] * 150 + [issue | {"body": "<!-- failure 00000002 -->", "pull_request": {}}]
+        self.state.write_text(json.dumps([issue, *others]))
+        (new,) = self.night(failure(1), failure(2))[1 + len(others):]
+        self.assertIn("00000002", new["title"])
 
     def test_five_are_opened_each_night_and_the_others_later(self):
         self.assertEqual(len(self.night(*map(failure, range(7)))), 5)
