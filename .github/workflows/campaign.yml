@@ -24,13 +24,16 @@ env:
 
 jobs:
   plan:
+    # A fork asks for scheduled nights by setting their budget.
+    if: github.event_name != 'schedule' || !github.event.repository.fork || vars.NIGHT_MINUTES != ''
     runs-on: ubuntu-latest
     timeout-minutes: 5
     outputs:
       releases: ${{ steps.budget.outputs.releases }}
       shards: ${{ steps.budget.outputs.shards }}
+      run: ${{ steps.budget.outputs.run }}  # "Re-run failed jobs" keeps this name, and "Re-run all jobs" makes a new one.
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - id: budget
         run: ./ci/budget "$MINUTES" | tee -a "$GITHUB_STEP_SUMMARY"
         shell: bash  # With pipefail.
@@ -49,14 +52,14 @@ jobs:
     steps:
       # zstd comes first because a cache is only restored with the compressor that saved it.
       - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git sudo zstd
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - uses: ./.github/actions/set-up
         with:
           cache: campaign
           compiler-cache: full-debian${{ matrix.debian }}
           toolchains: "false"
       - run: .github/as-user ./ci/campaign prepare ${NEW_HISTORY:+"$NEW_HISTORY"}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: input-debian${{ matrix.debian }}  # ci/replay downloads it too.
           path: build/campaign/input/
@@ -78,20 +81,21 @@ jobs:
     timeout-minutes: 170
     steps:
       - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
           name: input-debian${{ matrix.debian }}
           path: build/campaign/input
-      - run: ./ci/campaign shard "$SHARD" --run "$GITHUB_RUN_ID" --minutes "$MINUTES"
+      - run: ./ci/campaign shard "$SHARD" --run "$RUN" --minutes "$MINUTES"
         timeout-minutes: 150  # Less than the job's, so that the finished seeds are uploaded.
         env:
+          RUN: ${{ needs.plan.outputs.run }}
           SHARD: ${{ matrix.shard }}
           MINUTES: ${{ matrix.minutes }}
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
-          name: shard-debian${{ matrix.debian }}-${{ strategy.job-index }}
+          name: shard-${{ needs.plan.outputs.run }}-debian${{ matrix.debian }}-${{ strategy.job-index }}
           path: build/campaign/shards/
           retention-days: 7
           overwrite: true
@@ -113,38 +117,40 @@ jobs:
       - run: |
           apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0  # A commit can name the failure that it fixes.
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: input-debian${{ matrix.debian }}
           path: build/campaign/input
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
-          pattern: shard-debian${{ matrix.debian }}-*
+          pattern: shard-${{ needs.plan.outputs.run }}-debian${{ matrix.debian }}-*
           path: build/campaign/shards
           merge-multiple: true
       - run: ./ci/campaign merge ${NEW_HISTORY:+"$NEW_HISTORY"} ${PUSH:+"$PUSH"}
         env:
           PUSH: ${{ github.ref == format('refs/heads/{0}', github.event.repository.default_branch) && '--push' || '' }}
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: report-debian${{ matrix.debian }}
           path: build/campaign/report/
           overwrite: true
 
   issues:
-    needs: merge
-    if: ${{ !cancelled() && github.ref == format('refs/heads/{0}', github.event.repository.default_branch) }}
+    needs: [plan, merge]
+    if: >-
+      !cancelled() && needs.plan.result == 'success' && github.event.repository.has_issues
+      && github.ref == format('refs/heads/{0}', github.event.repository.default_branch)
     runs-on: ubuntu-latest
     timeout-minutes: 10
     permissions:
       contents: read
       issues: write
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: ./ci/issues
         env:
           GH_TOKEN: ${{ github.token }}

@@ -32,7 +32,7 @@ jobs:
     steps:
       # zstd comes first because a cache is only restored with the compressor that saved it.
       - run: apt-get update -q && apt-get install -y -q --no-install-recommends bzip2 ca-certificates git sudo zstd
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0  # ci/lint tells added files from older ones by the history, and ci/upgrade builds releases.
       - uses: ./.github/actions/set-up
@@ -71,7 +71,7 @@ jobs:
       run:
         working-directory: deploy/container
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: build the image
         run: docker compose build
       - name: three stores keep a value

@@ -17,12 +17,14 @@ concurrency: nightly-${{ github.ref }}
 
 jobs:
   plan:
+    # A fork asks for scheduled nights by setting their budget.
+    if: github.event_name != 'schedule' || !github.event.repository.fork || vars.NIGHT_MINUTES != ''
     runs-on: ubuntu-latest
     timeout-minutes: 5
     outputs:
       jobs: ${{ steps.budget.outputs.jobs }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - id: budget
         run: ./ci/budget "$MINUTES" | tee -a "$GITHUB_STEP_SUMMARY"
         shell: bash  # With pipefail.
@@ -48,11 +50,11 @@ jobs:
     steps:
       # zstd comes first because a cache is only restored with the compressor that saved it.
       - run: apt-get update -q && apt-get install -y -q --no-install-recommends bzip2 ca-certificates git sudo zstd
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0  # ci/lint tells added files from older ones by the history, and ci/upgrade builds releases.
       - name: the record of stages from earlier nights
-        uses: actions/cache/restore@v4
+        uses: actions/cache/restore@v6
         with:
           path: build/ledger
           key: ledger-${{ env.JOB }}.${{ github.run_id }}
@@ -76,14 +78,14 @@ jobs:
           cache: ${{ env.JOB }}
       - name: keep the record, after failed nights too
         if: always()
-        uses: actions/cache/save@v4
+        uses: actions/cache/save@v6
         with:
           path: build/ledger
           key: ledger-${{ env.JOB }}.${{ github.run_id }}.${{ github.run_attempt }}
       - name: summary
         if: always()
         run: cat build/nightly/summary.md >> "$GITHUB_STEP_SUMMARY" || true
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: ${{ env.JOB }}
@@ -93,3 +95,4 @@ jobs:
             build/fuzz/findings/
             build/results/
           if-no-files-found: warn
+          overwrite: true

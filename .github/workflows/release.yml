@@ -26,7 +26,7 @@ jobs:
     timeout-minutes: 120
     steps:
       - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git python3 sudo zstd
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
           persist-credentials: false
@@ -40,11 +40,12 @@ jobs:
       - run: .github/as-user ./ci/release package "$TAG"
       - name: the package installs and runs
         run: apt-get install -y -q "./build/dist/$TAG"/*.deb && orrery-sim run --scenario quiet --seed 1
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: package-debian${{ matrix.debian }}
           path: build/dist/
           if-no-files-found: error
+          overwrite: true
 
   publish:
     needs: package
@@ -56,11 +57,11 @@ jobs:
     env:
       REGISTRY: ghcr.io/${{ github.repository_owner }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           path: build/dist
           merge-multiple: true

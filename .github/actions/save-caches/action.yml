@@ -13,7 +13,7 @@ runs:
   using: composite
   steps:
     - if: always()
-      uses: actions/cache/save@v4
+      uses: actions/cache/save@v6
       with:
         path: /home/dev/.cache/orrery
         key: checks-${{ inputs.cache }}.${{ github.sha }}.${{ github.run_id }}.${{ github.run_attempt }}
@@ -24,7 +24,7 @@ runs:
       shell: bash
       run: echo "date=$(date -u +%F)" >> "$GITHUB_OUTPUT"
     - if: always() && steps.today.outputs.date != ''
-      uses: actions/cache/save@v4
+      uses: actions/cache/save@v6
       with:
         path: /home/dev/.cache/ccache
         key: ccache-${{ inputs.compiler-cache }}.${{ steps.today.outputs.date }}

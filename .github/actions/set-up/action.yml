@@ -16,16 +16,16 @@ runs:
   using: composite
   steps:
     - if: inputs.toolchains == 'true'
-      uses: actions/setup-go@v5
+      uses: actions/setup-go@v7
       with:
         go-version-file: tests/clients/go/go.mod
         cache: false
     - if: inputs.toolchains == 'true'
-      uses: actions/setup-node@v4
+      uses: actions/setup-node@v7
       with:
         node-version: 20
     - if: inputs.toolchains == 'true'
-      uses: mamba-org/setup-micromamba@v2
+      uses: mamba-org/setup-micromamba@v3
       with:
         init-shell: none
         generate-run-shell: false
@@ -36,12 +36,12 @@ runs:
       run: |
         useradd --create-home dev
         echo 'dev ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/dev
-    - uses: actions/cache/restore@v4
+    - uses: actions/cache/restore@v6
       with:
         path: /home/dev/.cache/ccache
         key: ccache-${{ inputs.compiler-cache }}.
         restore-keys: ccache-${{ inputs.compiler-cache }}.
-    - uses: actions/cache/restore@v4
+    - uses: actions/cache/restore@v6
       with:
         path: /home/dev/.cache/orrery
         key: checks-${{ inputs.cache }}.${{ github.sha }}

@@ -1,7 +1,8 @@
 """ci/budget [MINUTES]: divides the runner minutes of one night among the jobs of campaign.yml and nightly.yml.
 
 The jobs of ci/nightly get at most a third, and take turns if that is too little for all. Campaigns get the rest.
-Prints the plan, and in a workflow also sets the outputs `jobs`, `releases` and `shards`, which are the matrices.
+Prints the plan, and in a workflow also sets the outputs `jobs`, `releases` and `shards`, which are the matrices, and `run`,
+the campaign's name.
 """
 
 import argparse
@@ -92,6 +93,12 @@ def plan(minutes: int, day: int) -> tuple[list[Job], list[Shard]]:
     return jobs, shards
 
 
+def run_name() -> str:
+    """A history refuses a name that it has, so each attempt that plans anew gets another. ci/replay downloads by the run's id."""
+    run, attempt = os.environ.get("GITHUB_RUN_ID", ""), os.environ.get("GITHUB_RUN_ATTEMPT", "1")
+    return run if attempt == "1" else f"{run}-{attempt}"
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(prog="ci/budget", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("minutes", nargs="?", default="", help=f"default, also if it is empty: {DEFAULT_MINUTES}")
@@ -116,6 +123,7 @@ def main() -> int:
         outputs = {"jobs": [job._asdict() for job in jobs], "releases": releases, "shards": [one._asdict() for one in shards]}
         with open(path, "a", encoding="utf-8") as file:
             file.writelines(f"{name}={json.dumps(value)}\n" for name, value in outputs.items())
+            file.write(f"run={run_name()}\n")
     return 0
 
 
