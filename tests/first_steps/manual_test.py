@@ -91,7 +91,7 @@ class Fetching(unittest.TestCase):
 
 
 class Tutorials(unittest.TestCase):
-    """Types each page into one shell, in a folder that stands for a clone with this build."""
+    """Types each page into one shell, in a folder that stands for a clone after ci/demo, with the programs of this build."""
 
     def test_the_quick_start(self):
         outputs = tutorial.follow((ROOT / "docs" / "start" / "quick-start.md").read_text(), BUILD)
@@ -105,6 +105,8 @@ class Tutorials(unittest.TestCase):
         self.assertIn("cluster ok", served)
         self.assertNotIn("Errno 2]", served)
         self.assertNotIn("Traceback", served)
+        (campaign,) = (output for command, (output, *_) in outputs.items() if command.startswith("orrery-sim campaign"))
+        self.assertIn("verdict: ok", campaign)
 
     def test_the_red_night(self):
         outputs = tutorial.follow((ROOT / "docs" / "simulate" / "red-night.md").read_text(), BUILD)
@@ -131,10 +133,11 @@ class Tutorials(unittest.TestCase):
     def test_a_wrong_example_is_noticed(self):
         for page, complaint in (("```sh\norrery-sim list --al\ntrue\n```", "`orrery-sim list --al` exited with 1"),
                                 ("```sh\norrery-sim lisst | cat\n```", "exited with 1"),
+                                ("```sh\ntest -e build/release/orrery\n```", "exited with 1"),
                                 ("```sh\norrery dev --storez 1 &\n```", "--storez"),
                                 ("```console\n$ echo world\nword\n```", "printed 'world', but the page shows 'word'")):
             with self.subTest(page), self.assertRaisesRegex(Failure, complaint):
-                tutorial.follow(f"```sh\nexport PATH=$PWD/build/release:$PATH\n```\n{page}", BUILD)
+                tutorial.follow(f"```sh\nexport PATH=$PWD/build/quick:$PATH\n```\n{page}", BUILD)
 
 
 if __name__ == "__main__":

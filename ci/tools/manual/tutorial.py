@@ -13,6 +13,7 @@ from common import ROOT, Failure, capture, free_ports
 from manual import pages
 
 DEV_PORT, DEV_PORT_COUNT = 7701, 210  # The default ports of `orrery dev`, which are moved to free ones.
+LEFT_BY_THE_DEMO = ("orrery", "orrery-sim", "embedded/include")  # In build/quick. A page may use no other part of a build.
 BUILDS = re.compile(r"\./ci/|cmake ")  # Such commands take minutes, and have tests of their own.
 COMMAND = re.compile(r"^.*<<(\w+)\n(?:.*\n)*?\1$|^(?:.*\\\n)*.+", re.MULTILINE)
 PROMPTED = re.compile(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", re.MULTILINE)
@@ -64,9 +65,9 @@ def follow(text: str, build: pathlib.Path, may_fail: str | None = None) -> dict[
         folder = pathlib.Path(name)
         for shared in ("ci", "examples"):
             (folder / shared).symlink_to(ROOT / shared)
-        (folder / "build").mkdir()
-        for preset in ("quick", "release"):
-            (folder / "build" / preset).symlink_to(build.resolve())
+        (folder / "build" / "quick" / "embedded").mkdir(parents=True)
+        for part in LEFT_BY_THE_DEMO:
+            (folder / "build" / "quick" / part).symlink_to(build.resolve() / part)
         done = capture(["bash", "-c", script], 4 * PATIENCE_SECONDS, cwd=folder,
                        env={key: value for key, value in os.environ.items() if key != "ORRERY_CONFIG"})
         codes = done.output.split()
