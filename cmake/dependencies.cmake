@@ -71,6 +71,14 @@ orrery_find_header(hiredis/hiredis.h libhiredis-dev)
 orrery_find_header(toml++/toml.h libtomlplusplus-dev)
 orrery_find_header(xxhash.h libxxhash-dev)
 
+# GCC installs libbacktrace among its own files. Clang finds that folder, but must not see the other headers in it.
+execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=libbacktrace.a OUTPUT_VARIABLE archive)
+get_filename_component(gcc_folder "${archive}" DIRECTORY)
+find_library(ORRERY_BACKTRACE_LIBRARY backtrace HINTS ${gcc_folder})
+find_file(ORRERY_BACKTRACE_HEADER backtrace.h HINTS ${gcc_folder}/include)
+orrery_require(libbacktrace g++ ORRERY_BACKTRACE_LIBRARY ORRERY_BACKTRACE_HEADER)
+file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/gen/backtrace.h CONTENT "#include \"${ORRERY_BACKTRACE_HEADER}\"\n")
+
 set(ORRERY_ALLOCATOR "")
 if(ORRERY_TCMALLOC AND NOT ORRERY_ASAN AND NOT ORRERY_TSAN)
   find_library(ORRERY_TCMALLOC_LIBRARY NAMES tcmalloc_minimal libtcmalloc_minimal.so.4)

@@ -1,6 +1,7 @@
 # Scenarios: pure.
 orrery_library(orrery_scenario
-  SOURCES scenario/fault_kind.cc scenario/generator.cc scenario/scenario.cc scenario/scenario_text.cc scenario/shared_blocks.cc
+  SOURCES scenario/fault_kind.cc scenario/generator.cc scenario/scenario.cc scenario/scenario_folder.cc
+    scenario/scenario_text.cc scenario/shared_blocks.cc
   LIBRARIES orrery_store_config orrery_table_reader orrery_workloads)
 orrery_embed_text(orrery_scenario kSharedScenarioBlocks ${CMAKE_SOURCE_DIR}/workloads/scenarios/shared/blocks.toml)
 orrery_test(orrery_scenario_test
@@ -80,7 +81,7 @@ add_subdirectory(serve)
 orrery_program(orrery-sim
   SOURCES
     commands/mutants_command.cc commands/replay_command.cc commands/run_command.cc commands/run_frame.cc commands/sim_main.cc
-    commands/serve_command.cc module/simulated_open.cc shrink/shrink_command.cc
+    commands/failure_by_id.cc commands/serve_command.cc module/simulated_open.cc shrink/shrink_command.cc
     ${CMAKE_SOURCE_DIR}/storage/rocks/rocks_crc32c.cc
   LIBRARIES
     orrery_sim_interpose orrery_sim_rocks_hooks orrery_campaign orrery_explain orrery_shrink orrery_faults orrery_check_cli

@@ -61,6 +61,13 @@ inline void AddReaders(CLI::App& command) {
 
 }  // namespace command_line_internal
 
+/// Lists the commands that were added since the last call under `heading` in --help.
+inline void GroupNewCommands(CLI::App& app, const std::string& heading) {
+  for (CLI::App* const command : app.get_subcommands([](CLI::App*) { return true; })) {
+    if (command->get_group() == app.get_group()) command->group(heading);
+  }
+}
+
 /// Parses the arguments as CLI::App::parse does, and throws the same errors. Numbers and the entries of lists are read
 /// by the rules of runtime/base/user_text.h. Requires: no numeric option has a type name of its own.
 inline void ParseCommandLine(CLI::App& app, int argc, char** argv) {

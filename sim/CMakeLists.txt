@@ -13,25 +13,29 @@ add_custom_target(orrery_probe_names
   BYPRODUCTS ${ORRERY_PROBE_NAMES} COMMENT "names of probes" VERBATIM)
 
 orrery_library(orrery_sim
-  SOURCES choices.cc crash_report.cc direction.cc event_log.cc event_queue.cc exit_codes.cc faults.cc fingerprint.cc inside_node.cc
+  SOURCES crash/call_stack.cc crash/crash_report.cc crash/inside_module.cc crash/watchdog.cc
+    choices.cc direction.cc event_log.cc event_queue.cc exit_codes.cc faults.cc fingerprint.cc inside_node.cc
     net/link.cc net/name_table.cc machine_keys.cc node_boot.cc node_clock.cc net/sim_network.cc sim_node.cc sim_offload.cc sim_probes.cc
     sim_sizes.cc net/sim_stream.cc net/stream_connection.cc trace.cc world.cc world_core.cc net/world_network.cc ${ORRERY_PROBE_NAMES}
-  LIBRARIES orrery_runtime orrery_encryption orrery_fiber orrery_sim_disk orrery_sim_rocks fmt::fmt)
+  LIBRARIES orrery_runtime orrery_encryption orrery_fiber orrery_sim_disk orrery_sim_rocks fmt::fmt ${ORRERY_BACKTRACE_LIBRARY}
+    ${CMAKE_DL_LIBS})
 add_dependencies(orrery_sim orrery_probe_names)
+target_include_directories(orrery_sim SYSTEM PRIVATE ${CMAKE_BINARY_DIR}/gen)  # For <backtrace.h>.
 
 orrery_library(orrery_sim_echo
   SOURCES echo/echo_cluster.cc
   LIBRARIES orrery_sim)
 
 orrery_test(orrery_sim_test
-  SOURCES net/network_test.cc parts_test.cc echo/rpc_echo_test.cc stay_put_test.cc net/stream_test.cc world_test.cc
+  SOURCES crash/call_stack_test.cc net/network_test.cc parts_test.cc echo/rpc_echo_test.cc stay_put_test.cc net/stream_test.cc world_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_sim orrery_sim_echo orrery_rpc)
 
 # runtime/encryption on the simulated disk.
 orrery_test(orrery_encryption_test SOURCES encryption_test.cc LIBRARIES orrery_encryption orrery_sim_disk)
 
 # Links directly into executables, so that its definitions win: see interpose/interpose.h.
-add_library(orrery_sim_interpose OBJECT interpose/engine_time.cc interpose/os_interposer.cc interpose/placement_allocator.cc)
+add_library(orrery_sim_interpose OBJECT interpose/engine_time.cc interpose/os_interposer.cc interpose/placement_allocator.cc
+  interpose/throw_interposer.cc)
 target_include_directories(orrery_sim_interpose PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(orrery_sim_interpose PUBLIC orrery_sim ${CMAKE_DL_LIBS})
 

@@ -7,11 +7,13 @@ int orrery_sim_inside_node = 0;
 namespace orrery::sim {
 namespace {
 NodeContext* current_context = nullptr;
+uint64_t turns_begun = 0;  // lint: allow(global) the watchdog's signal handler reads it
 }  // namespace
 
 InsideNode::InsideNode(NodeContext* context) : outer_(current_context) {
   current_context = context;
   ++orrery_sim_inside_node;
+  ++turns_begun;
 }
 InsideNode::~InsideNode() {
   --orrery_sim_inside_node;
@@ -19,6 +21,9 @@ InsideNode::~InsideNode() {
 }
 NodeContext* InsideNode::Current() {
   return current_context;
+}
+uint64_t InsideNode::turns() {
+  return turns_begun;
 }
 
 OutsideNode::OutsideNode() : outer_(orrery_sim_inside_node) {

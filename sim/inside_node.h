@@ -1,8 +1,13 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace orrery::sim {
+
+/// The condition of the assertion that fails when node code calls the operating system. Its detail names the function.
+inline constexpr std::string_view kStaysOffTheSystem = "node code stays off the operating system";
 
 /// What a report says about the node whose code runs. Implemented by the World.
 class NodeContext {
@@ -26,6 +31,8 @@ class InsideNode {
 
   /// The context of the node code that runs now; nullptr outside.
   static NodeContext* Current();
+  /// How many of these stretches have begun.
+  static uint64_t turns();
 
  private:
   NodeContext* outer_;

@@ -10,13 +10,13 @@ orrery_library(orrery_campaign
     history/history_step.cc report/html_page.cc report/html_report.cc json_reader.cc report/junit_report.cc history/known_failures.cc
     history/ledger_file.cc report/matrix_report.cc merge.cc progress.cc history/replay_step.cc report/report_words.cc
     history/run_record.cc schedule.cc seed_runner.cc seed_selector.cc shard.cc shrink_step.cc report/summary.cc
-    report/text_report.cc verify_fix.cc view_step.cc
+    report/text_report.cc report/verdict.cc verify_fix.cc view_step.cc
   LIBRARIES orrery_campaign_results orrery_faults orrery_process orrery_shrink orrery_web_style pugixml::pugixml
   COMMAND)
 orrery_test(orrery_campaign_test
   SOURCES classify_test.cc history/failure_states_test.cc groups_test.cc history/known_failures_test.cc history/ledger_test.cc
     report/matrix_test.cc results_folder_test.cc schedule_test.cc seed_selector_test.cc shard_test.cc report/summary_test.cc
-    crash_sweeps_test.cc verify_fix_test.cc
+    crash_sweeps_test.cc report/verdict_test.cc verify_fix_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_campaign)
 
 # The command itself: orrery-sim is made one folder up. Under sanitizers its limits of time and memory mean nothing.

@@ -36,8 +36,9 @@ using Clock = std::chrono::steady_clock;  // lint: allow(clock) the harness meas
 
 constexpr std::chrono::milliseconds kPatience{250};
 constexpr const char* kLedgeredName = "ledgered";
-/// Of --minutes, for replaying earlier failures.
+/// Of --minutes, for replaying the failures that are not gone, and then those that are.
 constexpr double kReplayShare = 0.2;
+constexpr double kGoneReplayShare = 0.1;
 
 /// What a night of an earlier campaign showed.
 Result<Night> ReadNight(const std::string& path) {
@@ -50,11 +51,9 @@ Result<Night> ReadNight(const std::string& path) {
   return night;
 }
 
-/// Each shard begins with other scenarios, so that together they reach all of them soon.
-Result<Schedule> ScheduleOf(const CampaignOptions& options, SeedRange all, ShardNumber shard) {
-  std::vector<ScenarioShare> shares = options.shares;
-  const size_t first = shard.index * std::max<size_t>(shares.size() / shard.count, 1) % shares.size();
-  std::rotate(shares.begin(), shares.begin() + static_cast<ptrdiff_t>(first), shares.end());
+Result<Schedule> ScheduleOf(const CampaignOptions& options, SeedRange all, ShardNumber shard,
+                            const std::vector<RunRecord>& earlier) {
+  const std::vector<ScenarioShare> shares = InOrderOfNeed(options.shares, earlier, shard);
   const SeedRange seeds = SeedsOfShard(all, shard);
   Schedule schedule(shares, seeds.first, seeds.count);
   for (const ScenarioShare& share : shares) {
@@ -106,11 +105,13 @@ class Campaign {
     ORRERY_ASSIGN_OR_RETURN(summary_.setup, ChooseSetup(options_));
     summary_.today = Today();
     summary_.known = known_.failures;
+    summary_.notes = options_.warnings;
+    for (const std::string& warning : options_.warnings) fmt::print(stderr, "warning: {}\n", warning);
     if (!options_.history.folder.empty()) summary_.scope = SummaryScope::kMerged;
     if (options_.shard) summary_.scope = SummaryScope::kShard;
     record_ = {.setup = summary_.setup, .index = shard_.index, .jobs = options_.jobs};
-    ORRERY_ASSIGN_OR_RETURN(schedule_, ScheduleOf(options_, summary_.setup.seeds, shard_));
     ORRERY_RETURN_IF_ERROR(options_.history.folder.empty() ? ReadEarlierNights() : ReadHistory());
+    ORRERY_ASSIGN_OR_RETURN(schedule_, ScheduleOf(options_, summary_.setup.seeds, shard_, summary_.earlier));
     if (options_.out.empty() && history_) ORRERY_RETURN_IF_ERROR(scratch_.emplace().status());
     runner_options_ = {.program = OwnProgram(),
                        .scenario_folder = options_.scenario_folder,
@@ -163,7 +164,7 @@ class Campaign {
     ORRERY_ASSIGN_OR_RETURN(const uint64_t ledgered_lines, LedgeredLines());
     uint64_t cut_off = 0;
     const auto take = [&](SeedResult result, uint64_t line) {
-      if (IsWorthAnotherRun(result)) {
+      if (IsCutOff(result)) {
         ++cut_off;
         schedule_->Repeat(result.scenario, result.seed);
         return;
@@ -204,9 +205,18 @@ class Campaign {
 
   Status ReplayEarlierFailures() {
     if (!history_) return Status::Ok();
-    const auto stop = [this] { return watch_.interrupted() || IsPast(kReplayShare); };
-    ORRERY_ASSIGN_OR_RETURN(
-        record_.replays, ReplayFailures(*history_, summary_.setup, shard_.index, runner_options_, options_.jobs, stop));
+    for (const bool gone : {false, true}) {
+      const double until =
+          gone ? Elapsed() + kGoneReplayShare * options_.minutes * 60 : kReplayShare * options_.minutes * 60;
+      const auto stop = [&] {
+        progress_.Show({.seconds = Elapsed(), .running = options_.jobs});
+        return watch_.interrupted() || (options_.minutes > 0 && Elapsed() > until);
+      };
+      const ReplayPart part{.gone = gone, .shard = shard_.index, .jobs = options_.jobs};
+      ORRERY_ASSIGN_OR_RETURN(const std::vector<ExampleReplay> replays,
+                              ReplayFailures(*history_, summary_.setup, part, runner_options_, stop));
+      record_.replays.insert(record_.replays.end(), replays.begin(), replays.end());
+    }
     for (const ExampleReplay& replay : record_.replays) {
       if (replay.outcome != ReplayOutcome::kFailed) continue;
       progress_.Print(PlainLines(fmt::format("FAILED replay of {}: exit {} {}", FailureId(replay.signature),
@@ -251,13 +261,9 @@ class Campaign {
   }
 
   bool Enough() {
-    if (failures_ < options_.failures_max) return IsPast(1);
+    if (failures_ < options_.failures_max) return options_.minutes > 0 && Elapsed() > options_.minutes * 60;
     record_.stopped = "stopped after " + CountText(failures_, "failure");
     return true;
-  }
-
-  bool IsPast(double share_of_minutes) const {
-    return options_.minutes > 0 && Elapsed() > share_of_minutes * options_.minutes * 60;
   }
 
   double Elapsed() const { return std::chrono::duration<double>(Clock::now() - started_).count(); }
@@ -267,7 +273,7 @@ class Campaign {
     if (finished.job.purpose == SeedJob::Purpose::kSweep) {
       sweeps_.Done(finished);
       if (!result.ok()) Announce(result);
-      if (!result.ok() && !IsWorthAnotherRun(result)) ++night_for_ledger_.failures[result.signature];
+      if (!result.ok() && !IsCutOff(result)) ++night_for_ledger_.failures[result.signature];
       return WriteRecord(ShardEnding::kRunning);
     }
     const std::string line = ToResultLine(result, finished.report);
@@ -304,7 +310,7 @@ class Campaign {
   void Keep(SeedResult result, bool for_ledger) {
     schedule_->Learn(result.scenario, result.seed, result.probes, result.cpu_seconds);
     if (options_.command.empty()) sweeps_.Learn(result);
-    if (for_ledger && !IsWorthAnotherRun(result)) {
+    if (for_ledger && !IsCutOff(result)) {
       AddSightings(for_ledger_, result);
       AddToNight(night_for_ledger_, result);
     }

@@ -18,10 +18,11 @@ struct CampaignOptions {
   std::vector<ScenarioShare> shares;
   std::vector<std::string> canaries;  ///< Scenarios that must fail.
   std::string scenario_folder;
-  std::string folder_option;         ///< FolderOption(), for lines to paste.
-  std::vector<std::string> command;  ///< The user's program, which each seed runs under `serve`; empty: none.
-  std::string run;                   ///< The name of the campaign, which chooses its seeds; empty: a random one.
-  std::optional<ShardNumber> shard;  ///< A shard only reads the history. Needs `run` and `out`.
+  std::vector<std::string> warnings;  ///< Sentences about that folder, for the report.
+  std::string folder_option;          ///< FolderOption(), for lines to paste.
+  std::vector<std::string> command;   ///< The user's program, which each seed runs under `serve`; empty: none.
+  std::string run;                    ///< The name of the campaign, which chooses its seeds; empty: a random one.
+  std::optional<ShardNumber> shard;   ///< A shard only reads the history. Needs `run` and `out`.
   std::optional<uint64_t> first_seed;
   uint64_t seeds = 0;  ///< Per scenario, of all shards together; 0: no limit.
   double minutes = 0;  ///< Begin no more after this; 0: no limit. One of both is set.

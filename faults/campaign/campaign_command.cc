@@ -12,6 +12,7 @@
 #include "faults/commands/amount_check.h"
 #include "faults/process/worker_pool.h"
 #include "faults/scenario/scenario.h"
+#include "faults/scenario/scenario_folder.h"
 #include "faults/scenario/servable.h"
 
 namespace orrery::faults {
@@ -43,7 +44,10 @@ Status ChooseScenarios(CampaignArguments& arguments) {
       options.shares.push_back({.scenario = name});
     }
   }
-  if (arguments.scenarios.empty()) return Status::Ok();
+  if (arguments.scenarios.empty()) {
+    options.warnings = UnlistedScenarioWarnings(options.scenario_folder);
+    return Status::Ok();
+  }
   ORRERY_ASSIGN_OR_RETURN(options.shares, ParseShares(arguments.scenarios));
   for (const ScenarioShare& share : options.shares) {
     ORRERY_ASSIGN_OR_RETURN(const Scenario scenario, LoadScenario(share.scenario, options.scenario_folder));
@@ -89,8 +93,10 @@ Status Understand(CampaignArguments& arguments) {
   if (arguments.double_run) options.double_run_every = 1;
   ORRERY_RETURN_IF_ERROR(options.command.empty() ? ChooseScenarios(arguments) : ChooseServedScenarios(arguments));
   ORRERY_RETURN_IF_ERROR(ChooseShard(arguments));
-  if (options.shares.empty())
-    return Status(StatusCode::kInvalidArgument, options.scenario_folder + " holds no scenario to run");
+  if (options.shares.empty()) {
+    const std::string why = options.warnings.empty() ? "" : ": " + options.warnings.front();
+    return Status(StatusCode::kInvalidArgument, options.scenario_folder + " holds no scenario to run" + why);
+  }
   options.limits.memory_bytes = arguments.memory_mib << 20;
   if (options.seeds == 0 && options.minutes <= 0) {
     return Status(StatusCode::kInvalidArgument, "specify --seeds or --minutes: a campaign has to end");

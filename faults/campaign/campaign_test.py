@@ -126,9 +126,8 @@ def cut_off_then_resumed(lab):
     base = ["--scenarios", "tiny,long", "--seeds", 1, "--canary-seeds", 0, "--out", out]
     ledger = lab.folder / "again-nights"
     code, text = lab.run(*base, "--wall-limit", 0.6, "--label", "first", "--ledger", ledger)
-    # On a busy machine the tiny one is cut off too, and perhaps only in the first of its two runs.
-    cut_off = [r["scenario"] for r in lab.results("again")
-               if r["outcome"] == "wall-limit" or (r["scenario"], r["outcome"]) == ("tiny", "not-reproduced")]
+    # On a busy machine the tiny one is cut off too.
+    cut_off = [r["scenario"] for r in lab.results("again") if r["outcome"] == "wall-limit"]
     check("the long seed is cut off", code == 15 and "undecided/wall-limit" in text and "long" in cut_off, text)
     pipeline = xml.etree.ElementTree.parse(out / "junit.xml").getroot()
     check("JUnit: a seed that was cut off is a failure", pipeline.find(".//testcase[@classname='long']/failure") is not None)
@@ -305,8 +304,8 @@ def limits(lab):
     await_worker(process)
     os.kill(workers_of(process.pid)[0], signal.SIGKILL)
     text = process.communicate(timeout=240)[0]
-    check("a killed worker whose replay is well is not reproduced", process.returncode == 16 and
-          "not_reproduced/undecided/killed" in text, text)
+    check("a seed whose worker was killed, and which then passes, has passed", process.returncode == 0 and
+          "1 seed passed, although" in text, text)
 
 
 def small_files():

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <csignal>
 #include <cstring>
+#include <filesystem>
 #include <iterator>
 #include <utility>
 
@@ -24,8 +25,9 @@ std::string Tail(const std::string& text) {
   return text.substr(line == std::string::npos || line + 1 == text.size() ? text.size() - kTailBytes : line + 1);
 }
 
-bool RanOutOfMemory(const WorkerResult& worker) {
-  const bool refused = worker.errors.find("std::bad_alloc") != std::string::npos;
+/// `last_words` are those of a crash.
+bool RanOutOfMemory(const WorkerResult& worker, const std::string& last_words) {
+  const bool refused = last_words.find("std::bad_alloc") != std::string::npos;
   return worker.memory_limit || (refused && (worker.signal != 0 || worker.exit_code != 0));
 }
 
@@ -36,7 +38,7 @@ struct Ending {
 };
 
 /// How a worker ended that gave no usable report.
-Ending EndingOf(const WorkerResult& worker, const WorkerLimits& limits) {
+Ending EndingOf(const WorkerResult& worker, const WorkerLimits& limits, bool out_of_memory) {
   if (worker.wall_limit) {
     return {ExitCode::kUndecided, "wall-limit", fmt::format("killed after {:.0f} s", worker.wall_seconds)};
   }
@@ -44,7 +46,7 @@ Ending EndingOf(const WorkerResult& worker, const WorkerLimits& limits) {
   if (worker.signal == SIGXCPU || (worker.signal == SIGKILL && cpu_over)) {
     return {ExitCode::kUndecided, "cpu-limit", fmt::format("killed after {:.0f} CPU s", worker.cpu_seconds)};
   }
-  if (RanOutOfMemory(worker)) {
+  if (out_of_memory) {
     return {ExitCode::kUndecided, "out-of-memory", fmt::format("it held {} MiB", worker.memory_bytes >> 20)};
   }
   const int by_hand[] = {SIGKILL, SIGTERM, SIGINT, SIGHUP, SIGQUIT};
@@ -61,17 +63,16 @@ Ending EndingOf(const WorkerResult& worker, const WorkerLimits& limits) {
 /// For runs without a report, which says it better (faults/run/signature.h).
 std::string SymptomOf(const SeedResult& result) {
   const std::string name(sim::ExitCodeName(static_cast<ExitCode>(result.exit_code)));
-  return result.ok() ? name : name + "/" + result.outcome;
+  if (result.ok()) return name;
+  // A run that only takes too much has no other place than its scenario.
+  const bool is_too_large = IsCutOff(result) && result.outcome != "killed";
+  return name + "/" + result.outcome +
+         (is_too_large ? "/" + std::filesystem::path(result.scenario).stem().string() : "");
 }
 
 /// It was not seen to its end: cut off, or a node of it crashed.
 bool HasNoEnd(const SeedResult& result) {
   return !result.finished() || result.fingerprint.empty();
-}
-
-/// By a limit or a kill.
-bool IsCutOff(const SeedResult& result) {
-  return result.exit_code == static_cast<int>(ExitCode::kUndecided) && !result.finished();
 }
 
 void CallNondeterministic(SeedResult& first, const SeedResult& second) {
@@ -103,7 +104,11 @@ std::string_view LastLine(std::string_view output) {
 SeedResult Classify(const std::string& scenario, uint64_t seed, const WorkerResult& worker,
                     const WorkerLimits& limits) {
   Result<SeedResult> reported = ParseRunReport(LastLine(worker.output));
-  const bool out_of_memory = RanOutOfMemory(worker);
+  // Standard error also has whatever a module prints.
+  const bool has_words = reported.ok() && !reported->words.empty();
+  const bool out_of_memory = RanOutOfMemory(worker, !has_words                      ? worker.errors
+                                                    : reported->fingerprint.empty() ? reported->words
+                                                                                    : "");
   const bool usable = reported.ok() && worker.signal == 0 && !out_of_memory && reported->seed == seed &&
                       reported->exit_code == worker.exit_code;
   SeedResult result;
@@ -113,7 +118,7 @@ SeedResult Classify(const std::string& scenario, uint64_t seed, const WorkerResu
     // A crash speaks on standard error only.
     if (result.words.empty() && !result.ok()) result.words = Tail(worker.errors);
   } else {
-    Ending ending = EndingOf(worker, limits);
+    Ending ending = EndingOf(worker, limits, out_of_memory);
     result = {.scenario = scenario,
               .seed = seed,
               .exit_code = static_cast<int>(ending.code),
@@ -169,6 +174,13 @@ SeedResult ClassifyServed(const std::string& scenario, uint64_t seed, const Work
 Standing Confirm(SeedResult& first, const SeedResult& second, bool is_double_run) {
   const double spent = first.spent_seconds + second.spent_seconds;
   first.spent_seconds = spent;
+  if ((first.ok() && IsCutOff(second)) || (IsCutOff(first) && second.ok())) {
+    const Standing standing = first.ok() ? Standing::kFirst : Standing::kSecond;
+    const SeedResult cut_off = first.ok() ? second : std::exchange(first, second);
+    first.spent_seconds = spent;
+    first.words = fmt::format("another run of it was cut off: {}, {}", cut_off.outcome, cut_off.words);
+    return standing;
+  }
   const bool no_end = HasNoEnd(first) || HasNoEnd(second);
   const bool same_failure = no_end && !first.ok() && first.signature == second.signature;
   if (SameRun(first, second) || same_failure || (IsCutOff(first) && IsCutOff(second))) {

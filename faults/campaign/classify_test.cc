@@ -110,7 +110,7 @@ TEST_CASE("Confirm: two finished runs that differ are nondeterminism, whatever e
   CHECK(same_verdict.exit_code == 13);
 }
 
-TEST_CASE("Confirm: a crash or a limit that does not come again is not reproduced") {
+TEST_CASE("Confirm: a crash that does not come again is not reproduced, and a limit that does not has passed") {
   SeedResult crash = Judge({.exit_code = 12, .output = Report(12, "node-crashed", "", 0), .errors = "x"});
   SeedResult again = crash;
   Confirm(again, crash, false);
@@ -127,8 +127,11 @@ TEST_CASE("Confirm: a crash or a limit that does not come again is not reproduce
   Confirm(late_then_greedy, Judge({.signal = SIGKILL, .memory_limit = true}), false);
   CHECK(late_then_greedy.exit_code == 15);
   CHECK(late_again.confirmed);
-  Confirm(late, Ran(0, "ok", "f"), false);
-  CHECK(late.exit_code == 16);
+  CHECK(late.signature == "undecided/wall-limit/s");
+  CHECK(Confirm(late, Ran(0, "ok", "f"), false) == Standing::kSecond);
+  CHECK(late.ok());
+  CHECK(late.finished());
+  CHECK(late.words.find("wall-limit") != std::string::npos);
 }
 
 TEST_CASE("Confirm: a failure seen to its end stands when the other run was cut off, unconfirmed") {
@@ -161,9 +164,11 @@ TEST_CASE("Confirm: a seed without a result is not finished, whatever kept it fr
   CHECK(hung_up.outcome == "killed");
   CHECK(hung_up.exit_code == 15);
   CHECK_FALSE(Judge({.signal = SIGBUS}).finished());
-  Confirm(hung_up, Ran(0, "ok", "f"), false);
-  CHECK(hung_up.outcome == "not-reproduced");
   CHECK_FALSE(hung_up.finished());
+  SeedResult crashed = Judge({.signal = SIGBUS});
+  Confirm(crashed, Ran(0, "ok", "f"), false);
+  CHECK(crashed.outcome == "not-reproduced");
+  CHECK_FALSE(crashed.finished());
   SeedResult passed = Ran(0, "ok", "f");
   Confirm(passed, Judge({.signal = SIGBUS}), true);
   CHECK(passed.exit_code == 14);
@@ -173,8 +178,7 @@ TEST_CASE("Confirm: a seed without a result is not finished, whatever kept it fr
 TEST_CASE("Confirm: a second run that was cut off is not counted as run twice") {
   SeedResult passed = Ran(0, "ok", "f");
   Confirm(passed, Judge({.signal = SIGKILL, .wall_limit = true}), true);
-  CHECK(passed.exit_code == 15);
-  CHECK_FALSE(passed.finished());
+  CHECK(passed.ok());
   CHECK(passed.double_run == DoubleRun::kNone);
   SeedResult crashed_later = Ran(0, "ok", "f");
   Confirm(crashed_later, Judge({.exit_code = 12, .output = Report(12, "node-crashed", "", 0)}), true);

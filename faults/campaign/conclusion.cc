@@ -49,6 +49,11 @@ Status GatherFiles(CampaignSummary& summary, const ConclusionOptions& options) {
   return Status::Ok();
 }
 
+void NoteLostResults(CampaignSummary& summary) {
+  summary.facts.machines.have_kept_results = false;
+  summary.verdict = VerdictOf(summary.facts);
+}
+
 Status WriteReports(const CampaignSummary& summary, const std::string& out, const std::string& failure_list) {
   ORRERY_RETURN_IF_ERROR(WriteFileAtomically(out + "/report.txt", ToText(summary)));
   ORRERY_RETURN_IF_ERROR(WriteFileAtomically(out + "/report.html", ToHtml(summary)));
@@ -69,16 +74,16 @@ std::set<std::string> WatchedNames(const CampaignSetup& setup, const KnownFailur
 }
 
 Status Conclude(CampaignSummary& summary, const ConclusionOptions& options) {
-  summary.has_history = !options.history.folder.empty();
+  summary.history_folder = options.history.folder;
   Result<std::string> failure_list = std::string();
-  if (summary.has_history && summary.scope == SummaryScope::kMerged) {
+  if (!summary.history_folder.empty() && summary.scope == SummaryScope::kMerged) {
     failure_list = FinishIntoHistory(summary, options.history, options.folders, options.watched);
   } else {
     FinishSummary(summary, options.watched);
   }
   if (!failure_list.ok()) {
     summary.blindness.push_back(fmt::format("the history was not written: {}", failure_list.status().message()));
-    summary.verdict = sim::ExitCode::kHarness;
+    NoteLostResults(summary);
   }
   const Status gathered = GatherFiles(summary, options);
   const Status written =
@@ -88,7 +93,7 @@ Status Conclude(CampaignSummary& summary, const ConclusionOptions& options) {
 }
 
 sim::ExitCode PrintConclusion(CampaignSummary& summary, const Status& written) {
-  if (!written.ok()) summary.verdict = sim::ExitCode::kHarness;
+  if (!written.ok()) NoteLostResults(summary);
   fmt::print("{}", ToText(summary));
   (void)std::fflush(stdout);
   if (!written.ok()) fmt::print(stderr, "orrery-sim: {}\n", EscapeLine(written.ToString()));

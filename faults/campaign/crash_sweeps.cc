@@ -42,7 +42,7 @@ void CrashSweeps::Resume(SweepTally earlier) {
   for (const auto& [probe, crashes] : tally_.procedures) procedures_[probe].sweeps = std::ranges::min(crashes);
   std::erase_if(tally_.failures, [this](const std::string& line) {
     const SeedResult result = ParseResultLine(line).value();  // ReadShardRecord has checked it.
-    if (IsWorthAnotherRun(result)) return true;
+    if (IsCutOff(result)) return true;
     failed_.emplace(result.scenario, result.seed);
     return false;
   });

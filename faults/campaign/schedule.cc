@@ -44,6 +44,21 @@ Result<std::vector<ScenarioShare>> ParseShares(std::string_view text) {
   return shares;
 }
 
+std::vector<ScenarioShare> InOrderOfNeed(std::vector<ScenarioShare> shares, const std::vector<RunRecord>& earlier,
+                                         ShardNumber shard) {
+  std::ranges::stable_sort(shares, {}, [&earlier](const ScenarioShare& share) {
+    size_t runs = earlier.size();
+    while (runs > 0 && earlier[runs - 1].SeedsOf(share.scenario) == 0) --runs;
+    return runs;
+  });
+  const size_t hands = std::min<size_t>(shard.count, shares.size());
+  std::vector<ScenarioShare> dealt;
+  for (size_t hand = 0; hand < hands; ++hand) {
+    for (size_t i = (shard.index + hand) % hands; i < shares.size(); i += hands) dealt.push_back(shares[i]);
+  }
+  return dealt;
+}
+
 Schedule::Schedule(const std::vector<ScenarioShare>& shares, uint64_t first_seed, uint64_t seeds_max)
     : first_seed_(first_seed), seeds_max_(seeds_max) {
   for (const ScenarioShare& share : shares) {

@@ -7,7 +7,9 @@
 #include <string_view>
 #include <vector>
 
+#include "faults/campaign/history/run_record.h"
 #include "faults/campaign/seed_selector.h"
+#include "faults/campaign/shard.h"
 #include "runtime/base/status.h"
 
 namespace orrery::faults {
@@ -21,6 +23,11 @@ struct ScenarioShare {
 /// "a,b:2,c:0.5": names with an optional weight. kInvalidArgument for a weight that is no number above 0, a name given
 /// twice, an empty name.
 Result<std::vector<ScenarioShare>> ParseShares(std::string_view text);
+
+/// The order in which a shard begins the scenarios: first those that the `earlier` runs, the oldest first, have left
+/// out for longest. The shards deal them out, so that together they reach all of them soon. Pure.
+std::vector<ScenarioShare> InOrderOfNeed(std::vector<ScenarioShare> shares, const std::vector<RunRecord>& earlier,
+                                         ShardNumber shard);
 
 /// Which seed of which scenario comes next, so that each scenario gets CPU time by its weight: always the one with the
 /// least (time spent + time its seeds under way will probably take) per weight; the first of equals.

@@ -85,5 +85,18 @@ TEST_CASE("Schedule: time spent before a resume counts") {
   }
 }
 
+TEST_CASE("InOrderOfNeed: a night begins with what earlier ones left out, and its shards deal that out") {
+  const std::vector<RunRecord> earlier = {{.seeds = {{"a", 1}, {"b", 1}}}, {.seeds = {{"a", 1}, {"c", 0}}}};
+  const auto order = [&](ShardNumber shard) {
+    std::string names;
+    for (const ScenarioShare& share : InOrderOfNeed(*ParseShares("a,b,c,d"), earlier, shard)) names += share.scenario;
+    return names;
+  };
+  CHECK(order({}) == "cdba");
+  CHECK(order({.index = 0, .count = 2}) == "cbda");
+  CHECK(order({.index = 1, .count = 2}) == "dacb");
+  CHECK(order({.index = 6, .count = 9}) == "bacd");
+}
+
 }  // namespace
 }  // namespace orrery::faults

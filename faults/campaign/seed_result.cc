@@ -84,6 +84,7 @@ SeedResult FromObject(const json& object) {
   result.fingerprint = fields.Text("fingerprint");
   result.signature = fields.Text("signature");
   result.double_run = ParseDoubleRun(fields.Text("double_run"));
+  result.exercised = !object.contains("exercised") || fields.Flag("exercised");
   result.confirmed = fields.Flag("confirmed");
   result.spent_seconds = fields.Number("spent_seconds");
   result.memory_bytes = fields.Count("memory_bytes");
@@ -128,9 +129,8 @@ bool SeedResult::finished() const {
   return std::find(std::begin(kUnfinished), std::end(kUnfinished), outcome) == std::end(kUnfinished);
 }
 
-bool IsWorthAnotherRun(const SeedResult& result) {
-  const bool cut_off = result.exit_code == static_cast<int>(sim::ExitCode::kUndecided);
-  return !result.finished() && (cut_off || result.signature.starts_with("not_reproduced/undecided/"));
+bool IsCutOff(const SeedResult& result) {
+  return result.exit_code == static_cast<int>(sim::ExitCode::kUndecided) && !result.finished();
 }
 
 std::string SeedText(const SeedResult& result) {

@@ -32,6 +32,7 @@ struct SeedResult {
   std::string fingerprint;  ///< Empty if the run did not come to its end.
   std::string signature;    ///< faults/run/signature.h, or what the campaign makes of a run without a report.
   DoubleRun double_run = DoubleRun::kNone;
+  bool exercised = true;      ///< As in FaultTally. Release 0.4.0 did not say.
   bool confirmed = false;     ///< The campaign's: a failure that its replay showed again.
   double spent_seconds = 0;   ///< The campaign's: CPU time of all runs of this seed.
   uint64_t memory_bytes = 0;  ///< The campaign's: peak of the first run.
@@ -56,8 +57,8 @@ struct SeedResult {
   bool finished() const;
 };
 
-/// A run that was cut off, even if once only, may come to its end another time.
-bool IsWorthAnotherRun(const SeedResult& result);
+/// Whether a limit or a kill ended the run, which may therefore come to its end another time.
+bool IsCutOff(const SeedResult& result);
 
 /// "seed 7", or "seed 7 with --crash-at PROBE:STEP".
 std::string SeedText(const SeedResult& result);

@@ -82,6 +82,7 @@ Result<std::optional<SeedRunner::Finished>> SeedRunner::FinishServed(SeedJob job
   const bool not_started = result.outcome == "no-report" && worker.exit_code == kCommandNotStarted;
   std::error_code ignored;
   if (result.ok() || !result.finished()) std::filesystem::remove(files + kRecordingEnding, ignored);
+  if (result.ok()) std::filesystem::remove(files + kOutputEnding, ignored);  // Of a run that was cut off.
   if (not_started) {
     std::string_view why = LastLine(worker.errors);
     if (constexpr std::string_view kSpeaker = "orrery-sim: "; why.starts_with(kSpeaker))
@@ -105,7 +106,13 @@ Result<std::optional<SeedRunner::Finished>> SeedRunner::WaitAny(std::chrono::mil
   ORRERY_ASSERT(!node.empty());
   Task& task = node.mapped();
   const SeedJob& job = task.job;
-  if (job.capsule.empty() && !options_.command.empty()) return FinishServed(job, worker);
+  if (job.capsule.empty() && !options_.command.empty()) {
+    ORRERY_ASSIGN_OR_RETURN(std::optional<Finished> served, FinishServed(job, worker));
+    if (task.first || !IsCutOff(served->result)) return served;
+    task.first = std::move(served);
+    ORRERY_RETURN_IF_ERROR(Start(std::move(task)));
+    return std::optional<Finished>();
+  }
   SeedResult result =
       (job.capsule.empty() ? Classify : ClassifyReplay)(job.scenario, job.seed, worker, options_.limits);
   result.crash_at = job.crash_at;
@@ -115,7 +122,7 @@ Result<std::optional<SeedRunner::Finished>> SeedRunner::WaitAny(std::chrono::mil
     return std::optional(std::move(*task.first));
   }
   const bool is_new = job.purpose == SeedJob::Purpose::kFresh || job.purpose == SeedJob::Purpose::kSweep;
-  const bool again = job.double_run || (is_new && !result.ok());
+  const bool again = job.double_run || (is_new && !result.ok()) || IsCutOff(result);
   Finished first{.job = job, .result = std::move(result), .report = std::string(LastLine(worker.output))};
   if (!again) return std::optional(std::move(first));
   task.first = std::move(first);

@@ -42,7 +42,7 @@ struct SeedJob {
 };
 
 /// Runs seeds as child processes: each once, or twice if double runs are wanted or the first failed, the second at once
-/// after the first.
+/// after the first. A run of any purpose that was cut off is repeated once.
 class SeedRunner {
  public:
   struct Finished {

@@ -11,6 +11,7 @@
 #include "faults/capsule/capsule.h"
 #include "faults/capsule/scratch_folder.h"
 #include "faults/process/interrupt.h"
+#include "faults/run/signature.h"
 #include "faults/shrink/capsule_edit.h"
 
 namespace orrery::faults {
@@ -80,7 +81,7 @@ class Verification {
     }
     ++tally.runs;
     if (result.signature == sim::ExitCodeName(ExitCode::kOk)) return;
-    if (result.signature == capsule_.expected.signature) {
+    if (MatchesSignature(capsule_.expected.signature, result.signature)) {
       ++tally.same;
     } else {
       ++tally.other[result.signature];

@@ -23,16 +23,6 @@ namespace {
 
 using sim::ExitCode;
 
-struct RunArguments {
-  std::string scenario = "everything";
-  std::string folder;
-  std::string folder_option;  ///< FolderOption(), for the line that repeats the run.
-  uint64_t seed = 1;
-  std::optional<std::string> crash_at;
-  std::string capsule_path;
-  RunOutputs outputs;
-};
-
 ExitCode Complain(const Status& status, ExitCode code) {
   fmt::print(stderr, "orrery-sim: {}\n", status.ToString());
   return code;
@@ -40,9 +30,9 @@ ExitCode Complain(const Status& status, ExitCode code) {
 
 /// Prints the report and writes the capsule, if one is asked for. A capsule that cannot be written is the harness's
 /// failure, whatever the run was.
-ExitCode Tell(const RunArguments& arguments, const Recording& recording, const SimulationReport& report) {
-  fmt::print("{}", arguments.outputs.json ? report.ToJson() + "\n" : report.ToText());
-  std::fflush(stdout);
+ExitCode Tell(const RunFrame& frame, const SeedArguments& arguments, const Recording& recording,
+              const SimulationReport& report) {
+  frame.PrintReport(arguments.outputs.json ? report.ToJson() + "\n" : report.ToText());
   if (arguments.capsule_path.empty()) return report.exit_code;
   const Status written = WriteCapsule(recording.Finish(report), arguments.capsule_path);
   return written.ok() ? report.exit_code : Complain(written, ExitCode::kHarness);
@@ -66,7 +56,9 @@ Status CheckStopAt(const RunOutputs& outputs, const Scenario& scenario, const si
   return faults::CheckStopAt(outputs, names);
 }
 
-ExitCode Run(const RunArguments& arguments) {
+}  // namespace
+
+ExitCode RunSeed(const SeedArguments& arguments) {
   const Result<Scenario> scenario = LoadScenario(arguments.scenario, arguments.folder);
   if (!scenario.ok()) return Complain(scenario.status(), ExitCode::kUsage);
   const Status kept =
@@ -89,15 +81,16 @@ ExitCode Run(const RunArguments& arguments) {
   if (const Status open = frame.Open(arguments.outputs, options); !open.ok()) {
     return Complain(open, open.code() == StatusCode::kIoError ? ExitCode::kHarness : ExitCode::kUsage);
   }
+  frame.DivertOutputOfModules(arguments.outputs);
   frame.OnCrash(arguments.scenario, arguments.seed, [&](const SimulationReport& last) {
     // The report of the crash stands on standard error already: text would only repeat it.
-    if (arguments.outputs.json) return Tell(arguments, recording, last);
+    if (arguments.outputs.json) return Tell(frame, arguments, recording, last);
     if (arguments.capsule_path.empty()) return last.exit_code;
     const Status written = WriteCapsule(recording.Finish(last), arguments.capsule_path);
     return written.ok() ? last.exit_code : Complain(written, ExitCode::kHarness);
   });
   const SimulationReport report = RunSimulation(*scenario, options);
-  const ExitCode code = Tell(arguments, recording, report);
+  const ExitCode code = Tell(frame, arguments, recording, report);
   if (const size_t steps = report.procedure_steps.size(); arguments.crash_at && (steps == 0 || steps != step->number)) {
     fmt::print(stderr, "orrery-sim: --crash-at crashed no store. The number of steps after {} is {}.\n", step->probe,
                steps);
@@ -106,10 +99,8 @@ ExitCode Run(const RunArguments& arguments) {
   return closed.ok() ? code : Complain(closed, ExitCode::kHarness);
 }
 
-}  // namespace
-
 void AddRun(CLI::App& app, const std::string& scenario_folder, std::function<ExitCode()>& action) {
-  const auto arguments = std::make_shared<RunArguments>();
+  const auto arguments = std::make_shared<SeedArguments>();
   arguments->folder = scenario_folder;
   CLI::App* run = app.add_subcommand("run", "Run one seed of a scenario");
   run->add_option("--scenario", arguments->scenario, "Name or file")->capture_default_str();
@@ -124,7 +115,7 @@ void AddRun(CLI::App& app, const std::string& scenario_folder, std::function<Exi
       ->capture_default_str();
   run->callback([arguments, scenario_folder, &action] {
     arguments->folder_option = FolderOption(arguments->scenario, arguments->folder, scenario_folder);
-    action = [arguments] { return Run(*arguments); };
+    action = [arguments] { return RunSeed(*arguments); };
   });
 }
 

@@ -7,9 +7,12 @@
 
 #include "faults/explain/debugger.h"
 #include "faults/explain/work_tracer.h"
+#include "faults/module/module.h"
+#include "faults/module/module_output.h"
 #include "faults/run/signature.h"
 #include "runtime/base/parse_digits.h"
-#include "sim/crash_report.h"
+#include "sim/crash/crash_report.h"
+#include "sim/crash/watchdog.h"
 #include "sim/event_log.h"
 #include "sim/interpose/interpose.h"
 #include "sim/rocks/hooks.h"
@@ -18,11 +21,8 @@
 namespace orrery::faults {
 namespace {
 
-// One process is one run: what main() decided, and what ended it.
+// One process is one run: what main() decided.
 std::optional<unsigned char> stack_fill;  // lint: allow(global) set before anything runs
-
-/// Of the assertion that ended this process.
-std::string assertion_site;  // lint: allow(global) an assertion is the end of the process
 
 Status ProveSimulator() {
   sim::ForbidThreads();
@@ -76,7 +76,9 @@ Status CheckStopAt(const RunOutputs& outputs, const std::set<std::string>& workl
 }
 
 RunFrame::RunFrame() = default;
-RunFrame::~RunFrame() = default;
+RunFrame::~RunFrame() {
+  sim::InstallCrashReports();  // Without last words, which refer to this run.
+}
 
 Status RunFrame::Open(const RunOutputs& outputs, SimulationOptions& options) {
   if (!outputs.break_at.empty()) ORRERY_RETURN_IF_ERROR(EnsureDebugger(outputs.break_at == kBreakAtViolation));
@@ -84,6 +86,7 @@ Status RunFrame::Open(const RunOutputs& outputs, SimulationOptions& options) {
   options.stack_fill = stack_fill;
   options.stop_at = outputs.stop_at;
   options.glance = &glance_;
+  is_json_ = outputs.json;
   if (!outputs.trace_path.empty()) {
     const LogLevel level = outputs.debug ? LogLevel::kDebug : LogLevel::kInfo;
     ORRERY_ASSIGN_OR_RETURN(trace_, sim::Trace::Open(outputs.trace_path, level));
@@ -105,19 +108,28 @@ Status RunFrame::Open(const RunOutputs& outputs, SimulationOptions& options) {
   return proven.ok() ? proven : Status(StatusCode::kIoError, std::string(proven.message()));
 }
 
+void RunFrame::DivertOutputOfModules(const RunOutputs& outputs) {
+  if (!outputs.json || outputs.trace_path == "-" || LoadedModulesHash().empty()) return;
+  if (const int former = DivertStandardOutput(); former >= 0) report_ = fdopen(former, "w");
+  ORRERY_ASSERT(report_ != nullptr);
+}
+
+void RunFrame::PrintReport(std::string_view text) const {
+  fmt::print(report_, "{}", text);
+  (void)std::fflush(report_);
+}
+
 void RunFrame::OnCrash(const std::string& scenario, uint64_t seed,
                        std::function<sim::ExitCode(const SimulationReport&)> tell) {
-  sim::InstallCrashReports(
-      [this, scenario, seed, tell = std::move(tell)](sim::ExitCode code, std::string_view signal_name) {
-        SimulationReport last{.scenario = scenario, .seed = seed, .exit_code = code};
-        if (glance_) glance_(last);
-        last.outcome = code == sim::ExitCode::kNodeCrashed ? "node-crashed" : "harness-crashed";
-        last.symptom = assertion_site.empty() ? std::string(signal_name) : assertion_site;
-        return tell(last);
-      });
-  SetAssertionHook([](std::string_view condition, std::string_view, std::string_view file, int) {
-    assertion_site = AssertionSite(file, condition);
+  sim::InstallCrashReports([this, scenario, seed, tell = std::move(tell)](const sim::Crash& crash) {
+    SimulationReport last{.scenario = scenario, .seed = seed, .exit_code = crash.code};
+    if (glance_) glance_(last);
+    last.outcome = crash.code == sim::ExitCode::kNodeCrashed ? "node-crashed" : "harness-crashed";
+    last.symptom = SymptomOfCrash(crash);
+    if (is_json_) last.words = crash.words;  // People have seen them on standard error.
+    return tell(last);
   });
+  sim::StartWatchdog();
 }
 
 Status RunFrame::Close() {

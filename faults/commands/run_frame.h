@@ -1,10 +1,12 @@
 #pragma once
 
+#include <cstdio>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 
 #include "faults/run/simulation.h"
 #include "sim/exit_codes.h"
@@ -56,13 +58,21 @@ class RunFrame {
   /// Opens the files, proves the simulator, fills in `options`. kInvalidArgument for a file, kIoError for a simulator
   /// that is not in force.
   Status Open(const RunOutputs& outputs, SimulationOptions& options);
-  /// From now on a crash ends with `tell`, which gets what is known of the run and returns the code to end with.
+  /// With --json, sends what modules print to standard error until the process ends, so that standard output has only
+  /// the report.
+  void DivertOutputOfModules(const RunOutputs& outputs);
+  /// Writes to the standard output that the process began with.
+  void PrintReport(std::string_view text) const;
+  /// From now on a crash or a hang ends with `tell`, which gets what is known of the run and returns the code to end
+  /// with.
   void OnCrash(const std::string& scenario, uint64_t seed, std::function<sim::ExitCode(const SimulationReport&)> tell);
   /// Ends the files. kIoError or kNoSpace if one of them is not whole, kNotFound if --break-at was never reached.
   Status Close();
 
  private:
   Glance glance_;
+  bool is_json_ = false;
+  std::FILE* report_ = stdout;
   std::unique_ptr<sim::Trace> trace_;
   std::unique_ptr<sim::EventFile> events_;
   std::unique_ptr<BreakAtEvent> break_at_;

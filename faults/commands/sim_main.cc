@@ -20,6 +20,7 @@
 #include "faults/run/determinism.h"
 #include "faults/scenario/fault_kind.h"
 #include "faults/scenario/scenario.h"
+#include "faults/scenario/scenario_folder.h"
 #include "faults/shrink/shrink_command.h"
 #include "faults/view/view_command.h"
 #include "raft/core/explorer/explore_command.h"
@@ -50,6 +51,7 @@ ExitCode List(const std::string& folder) {
     const Result<Scenario> scenario = LoadScenario(name, folder);
     fmt::print("  {:14} {}\n", name, scenario.ok() ? scenario->title : scenario.status().ToString());
   }
+  for (const std::string& warning : UnlistedScenarioWarnings(folder)) fmt::print(stderr, "warning: {}\n", warning);
   fmt::print("workloads:\n");
   for (const WorkloadInfo& info : AllWorkloads()) fmt::print("  {:14} {}\n", info.name, info.law);
   fmt::print("invariants:\n");
@@ -164,6 +166,30 @@ void AddDecisions(CLI::App& app, Action& action) {
   });
 }
 
+/// In the order of --help.
+void AddCommands(CLI::App& app, Action& action) {
+  const std::string folder = DefaultScenarioFolder();
+  AddRun(app, folder, action);
+  AddList(app, action);
+  AddServe(app, folder, action);
+  GroupNewCommands(app, "Running one seed");
+  AddCampaign(app, folder, action);
+  AddMerge(app, action);
+  AddDeterminism(app, action);
+  GroupNewCommands(app, "Searching for bugs");
+  AddReplay(app, folder, action);
+  AddExplain(app, folder, action);
+  AddView(app, folder, action);
+  AddShrink(app, folder, action);
+  AddVerifyFix(app, action);
+  AddCheck(app, action);
+  GroupNewCommands(app, "Studying a failure");
+  AddMutants(app, folder, action);
+  AddExplore(app, action);
+  AddDecisions(app, action);
+  GroupNewCommands(app, "Developing Orrery itself");
+}
+
 /// Loads the modules of --load, or else those of the simulator that has started this one. The environment hands them on
 /// to every run that a command starts in turn.
 Status LoadModules(std::vector<std::string> paths) {
@@ -203,11 +229,15 @@ int main(int argc, char** argv) {
   orrery::sim::SetPlacement(*placement, static_cast<uint64_t>(getpid()));
   if (*placement != orrery::sim::Placement::kPlain) orrery::faults::SetStackFill(orrery::sim::FillOf(*placement));
 
-  CLI::App app("Orrery's whole cluster in one seeded, single-threaded simulation");
+  CLI::App app(
+      "Orrery's whole cluster in one seeded, single-threaded simulation.\n\n"
+      "First run one seed, and then search for bugs with many:\n"
+      "  orrery-sim run --scenario registers --seed 1\n"
+      "  orrery-sim campaign --scenarios registers --seeds 10 --out results\n");
   app.set_version_flag("--version", orrery::VersionLine("orrery-sim"));
   app.require_subcommand(1);
   app.footer(
-      "Exit codes: 0 all invariants held; 1 usage; 10 safety; 11 no progress; 12 a node crashed by itself; 13 "
+      "Exit codes: 0 all invariants held; 1 usage; 10 safety; 11 no progress; 12 a node or a module crashed; 13 "
       "nondeterminism; 14 harness; 15 undecided; 16 not reproduced.");
   std::vector<std::string> modules;
   app.add_option("--load", modules,
@@ -215,21 +245,7 @@ int main(int argc, char** argv) {
       ->type_name("FILE")
       ->allow_extra_args(false);
   orrery::faults::Action action;
-  orrery::faults::AddRun(app, orrery::faults::DefaultScenarioFolder(), action);
-  orrery::faults::AddReplay(app, action);
-  orrery::faults::AddList(app, action);
-  orrery::faults::AddDeterminism(app, action);
-  orrery::faults::AddCampaign(app, orrery::faults::DefaultScenarioFolder(), action);
-  orrery::faults::AddMerge(app, action);
-  orrery::faults::AddVerifyFix(app, action);
-  orrery::faults::AddMutants(app, orrery::faults::DefaultScenarioFolder(), action);
-  orrery::faults::AddShrink(app, orrery::faults::DefaultScenarioFolder(), action);
-  orrery::faults::AddCheck(app, action);
-  orrery::faults::AddExplore(app, action);
-  orrery::faults::AddDecisions(app, action);
-  orrery::faults::AddExplain(app, orrery::faults::DefaultScenarioFolder(), action);
-  orrery::faults::AddView(app, orrery::faults::DefaultScenarioFolder(), action);
-  orrery::faults::AddServe(app, orrery::faults::DefaultScenarioFolder(), action);
+  orrery::faults::AddCommands(app, action);
   if (const std::string unknown = orrery::faults::UnknownCommand(app, argc, argv); !unknown.empty()) {
     fmt::print(stderr, "orrery-sim: {}\nRun with --help for more information.\n", unknown);
     return static_cast<int>(orrery::sim::ExitCode::kUsage);
@@ -240,5 +256,7 @@ int main(int argc, char** argv) {
     return app.exit(error) == 0 ? 0 : static_cast<int>(orrery::sim::ExitCode::kUsage);
   }
   const orrery::Status loaded = orrery::faults::LoadModules(modules);
-  return static_cast<int>(loaded.ok() ? action() : orrery::faults::Usage(loaded));
+  const orrery::sim::ExitCode code = loaded.ok() ? action() : orrery::faults::Usage(loaded);
+  orrery::faults::BeginDestructionOfModules();
+  return static_cast<int>(code);
 }

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <map>
 #include <sstream>
 #include <vector>
@@ -13,12 +12,11 @@
 namespace orrery::faults {
 namespace {
 
-constexpr size_t kFramesMax = 12;
 constexpr size_t kPlacesMax = 4;
 
 /// addr2line prints each address, then a function and a place for it and for each function that it was inlined into.
 /// Returns the outermost one for each address, passing over functions and places that hold one of the `skipped` texts.
-std::vector<std::string> OutermostFrames(const std::string& output, std::initializer_list<const char*> skipped = {}) {
+std::vector<std::string> OutermostFrames(const std::string& output, std::initializer_list<const char*> skipped) {
   std::vector<std::string> frames;
   std::istringstream lines(output);
   for (std::string line, place; std::getline(lines, line);) {
@@ -28,7 +26,7 @@ std::vector<std::string> OutermostFrames(const std::string& output, std::initial
       const auto is_in = [&](const char* part) {
         return line.find(part) != std::string::npos || place.find(part) != std::string::npos;
       };
-      if ((line == "??" && skipped.size() > 0) || std::ranges::any_of(skipped, is_in)) continue;
+      if (line == "??" || std::ranges::any_of(skipped, is_in)) continue;
       const size_t anonymous = line.rfind("(anonymous namespace)::");
       const size_t begin = anonymous == std::string::npos ? 0 : line.find("::", anonymous) + 2;
       const std::string name = line.substr(begin, line.find_first_of("(<[", begin) - begin);
@@ -91,30 +89,6 @@ std::string WithNamedPlaces(const std::string& text, const std::string& program)
     if (!own.empty()) result += fmt::format("{}at {}\n", line.substr(0, line.find("at ")), fmt::join(own, " < "));
   }
   return result;
-}
-
-std::string WithNamedFrames(const std::string& report, const std::string& program) {
-  const std::string prefix = program + "(+";
-  std::vector<std::string> command = {"/usr/bin/env", "addr2line", "-aifCs", "-e", program};
-  std::string before;
-  std::string after;
-  bool seen = false;
-  std::istringstream lines(report);
-  for (std::string line; std::getline(lines, line);) {
-    const bool is_frame = line.find(")[0x") != std::string::npos;
-    seen |= is_frame;
-    if (!is_frame) (seen ? after : before) += line + "\n";
-    // A return address belongs to the instruction after the call.
-    if (line.starts_with(prefix))
-      command.push_back(fmt::format("{:#x}", std::strtoull(&line[prefix.size()], nullptr, 16) - 1));
-  }
-  if (command.back() == program) return report;
-  const Result<WorkerResult> named = RunToEnd(command, {});
-  std::vector<std::string> frames = OutermostFrames(named.ok() ? named->output : "");
-  if (frames.empty()) return report;
-  frames.resize(std::min(frames.size(), kFramesMax));
-  for (const std::string& frame : frames) before += frame + "\n";
-  return before + after;
 }
 
 }  // namespace orrery::faults

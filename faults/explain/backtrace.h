@@ -4,10 +4,6 @@
 
 namespace orrery::faults {
 
-/// Replaces the frames in a crash report of `program`, "program(+0x1f)[0x...]", by their functions and source lines.
-/// Runs addr2line and blocks; without it, the report stays as it is.
-std::string WithNamedFrames(const std::string& report, const std::string& program);
-
 /// Replaces the addresses in each line "at 0x12 0x34" of `text` by the innermost functions of `program` that are not
 /// the runtime's or a library's. It drops such a line if there are none, or if addr2line is missing.
 std::string WithNamedPlaces(const std::string& text, const std::string& program);

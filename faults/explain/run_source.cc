@@ -38,7 +38,7 @@ std::string FirstLines(const std::string& text, size_t count) {
   return text.substr(0, text.substr(0, end).find_last_not_of('\n') + 1);
 }
 
-/// The run's report. That of a crash has what the crash printed as its "words".
+/// The run's report.
 Result<nlohmann::json> RunChild(const RunSource& source, const std::vector<std::string>& more) {
   std::vector<std::string> command = RunCommand(source);
   command.emplace_back("--json");
@@ -46,7 +46,7 @@ Result<nlohmann::json> RunChild(const RunSource& source, const std::vector<std::
   ORRERY_ASSIGN_OR_RETURN(const WorkerResult ended, RunToEnd(command, {}));
   if (Interrupted()) return Status(StatusCode::kUnavailable, "interrupted");
   nlohmann::json report = nlohmann::json::parse(ended.output, nullptr, false);
-  std::string errors = FirstLines(WithNamedFrames(ended.errors, command.front()), kCrashReportLinesMax);
+  std::string errors = FirstLines(ended.errors, kCrashReportLinesMax);
   const bool from_harness = errors.starts_with("orrery-sim: ");
   if (from_harness) errors.erase(0, errors.find(' ') + 1);
   if (!report.is_object() && !source.file.empty() && LoadScenario(source.file, source.scenario_folder).ok())
@@ -54,9 +54,6 @@ Result<nlohmann::json> RunChild(const RunSource& source, const std::vector<std::
   if (!report.is_object() || (from_harness && errors.find("cannot write") != std::string::npos)) {
     return Status(StatusCode::kInvalidArgument,
                   errors.empty() ? fmt::format("the run was ended by signal {}", ended.signal) : errors);
-  }
-  if (report.value("words", "").empty() && report.value("outcome", "") != "ok") {
-    report["words"] = errors.substr(0, errors.find("\nscenario "));  // The rest lists every machine.
   }
   return report;
 }

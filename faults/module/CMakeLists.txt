@@ -1,7 +1,7 @@
 # Users' workloads, in shared libraries that `orrery-sim --load` loads.
 orrery_library(orrery_module
-  SOURCES module.cc module_workload.cc
-  LIBRARIES orrery_blocking_client orrery_posix orrery_violation_mark orrery_workloads ${CMAKE_DL_LIBS})
+  SOURCES module.cc module_output.cc module_workload.cc
+  LIBRARIES orrery_blocking_client orrery_posix orrery_sim orrery_violation_mark orrery_workloads ${CMAKE_DL_LIBS})
 
 # Orrery::simulation has no library: the program that loads a module supplies the symbols. embedded/package.cmake installs the header.
 include(GNUInstallDirs)

@@ -10,11 +10,14 @@
 #include <utility>
 #include <vector>
 
+#include "faults/module/module_output.h"
 #include "faults/module/module_workload.h"
 #include "faults/module/simulation.h"
 #include "runtime/base/quote.h"
 #include "runtime/base/random.h"
 #include "runtime/real/whole_file.h"  // lint: allow(include) a module is read outside of any run
+#include "sim/crash/crash_report.h"
+#include "sim/crash/inside_module.h"
 #include "workloads/added_workloads.h"
 
 namespace orrery::faults {
@@ -65,6 +68,17 @@ Status AddRegistered(const Registration& workload, const std::filesystem::path& 
                      });
 }
 
+/// The module's initializers run here.
+bool OpenModule(const std::filesystem::path& file) {
+  sim::InstallCrashReports();
+  const std::string name = "loading " + file.filename().string();
+  const sim::InsideModule boundary(name, sim::InsideModule::Code::kAlone);
+  const int former = DivertStandardOutput();
+  const bool is_open = dlopen(file.c_str(), RTLD_NOW | RTLD_LOCAL) != nullptr;
+  RestoreStandardOutput(former);
+  return is_open;
+}
+
 Status LoadLibrary(const std::string& path) {
   std::error_code error;
   // With a full path, dlopen searches nowhere else.
@@ -74,7 +88,7 @@ Status LoadLibrary(const std::string& path) {
   Modules& modules = ModulesOfProcess();
   if (modules.hashes.contains(file.string())) return Status::Ok();
   ORRERY_ASSIGN_OR_RETURN(const std::string content, ReadWholeFile(file.string()));
-  if (dlopen(file.c_str(), RTLD_NOW | RTLD_LOCAL) == nullptr) {
+  if (!OpenModule(file)) {
     const std::string why = dlerror();  // NOLINT(concurrency-mt-unsafe): the simulator has one thread.
     return Status(StatusCode::kInvalidArgument,
                   why + ". A module is a shared library that was built against this program's package");
@@ -90,6 +104,14 @@ Status LoadLibrary(const std::string& path) {
 
 Status LoadModule(const std::string& path) {
   return LoadLibrary(path).Wrap("cannot load " + path);
+}
+
+void BeginDestructionOfModules() {
+  if (ModulesOfProcess().hashes.empty()) return;
+  DivertStandardOutput();  // A report's last line stays the last.
+  // It is never destroyed, so that it outlasts the modules' own objects.
+  [[maybe_unused]] static const auto* const boundary =
+      new sim::InsideModule("the end of the process", sim::InsideModule::Code::kAlone);
 }
 
 std::string LoadOption() {

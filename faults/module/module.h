@@ -12,6 +12,8 @@ namespace orrery::faults {
 /// file again does nothing. Errors name the path: kNotFound; kVersionMismatch for another version of the interface;
 /// kAlreadyExists for a name that is taken; otherwise kInvalidArgument.
 Status LoadModule(const std::string& path);
+/// For the end of main(): the destructors of the modules' global objects follow, so a crash is theirs from now on.
+void BeginDestructionOfModules();
 
 /// What a command needs after "orrery-sim " to load the same modules: "--load PATH " for each. Empty if there is none.
 std::string LoadOption();

@@ -71,6 +71,39 @@ ORRERY_SIMULATION_WORKLOAD("keeper", Keeper);
 ORRERY_SIMULATION_WORKLOAD("early", Early);
 ORRERY_SIMULATION_WORKLOAD("unready", Unready);
 """
+# Each workload is named after its function in lower case, and has the signature beside it.
+MISTAKES = {
+    "Price": ("*nowhere = 1;", "Segmentation fault"),
+    "Buyer": ("nowhere[1] = 2;", "Segmentation fault"),
+    "Deep": ("volatile char pad[256] = {}; if (pad[0] == 0) Deep(step); pad[1] = 1;", "Segmentation fault"),
+    "Dice": ("step.Random(1 + rand());", "calls rand"),
+    "Thread": ("std::thread([] {}).join();", "calls pthread_create"),
+    "Leave": ("std::exit(0);", "calls exit"),
+    "Number": ("throw 7;", "uncaught int"),
+    "Stock": ("assert(step.id() == 0);", "mistakes.cc: step.id() == 0"),
+    "Lock": ('static std::mutex guard; const std::lock_guard held(guard); (void)step.client().Put("a", "b");', "blocks"),
+    "Wait": ("static std::atomic<int> flag; flag.wait(0);", "blocks"),
+}
+MISTAKEN = """#include <orrery/simulation.h>
+#include <atomic>
+#include <cassert>
+#include <iostream>
+#include <mutex>
+#include <thread>
+using orrery::simulation::Step;
+int* volatile nowhere = nullptr;
+template <void (*Mistake)(Step&)> struct Calls : orrery::simulation::Workload {
+  orrery::Status Run(Step& step) override { Mistake(step); return {}; }
+  orrery::Status Check(Step&) override { return {}; }
+};
+struct Loud {
+  Loud() { std::cout << "{" << std::flush; }
+  ~Loud() { std::cout << "}" << std::flush; }
+} loud;
+""" + "".join(f'void {name}(Step& step) {{ {code} }}\nORRERY_SIMULATION_WORKLOAD("{name.lower()}", Calls<{name}>);\n'
+              for name, code in {**{name: code for name, (code, _) in MISTAKES.items()}, "Idle": "",
+                                 "Spin": "while (nowhere == nullptr) {}", "Range": "(void)std::string().at(1);",
+                                 "Chat": 'std::printf("."); (void)step.client().Put("a", "b");'}.items())
 # What the header's macro comes to in any version.
 OTHER = """extern "C" bool orrery_simulation_register(unsigned, const char*, void*);
 bool registered = orrery_simulation_register(%d, "%s", nullptr);
@@ -134,17 +167,67 @@ class Example(unittest.TestCase):
         self.assertTrue(all(result["acknowledged"] > 0 for result in results), results)
 
 
+def write_scenario(path, workload):
+    (LAB / path).write_text(f"""title = "t"
+        cluster = {{ placement = true, random_knobs = false }}
+        run = {{ safety_seconds = 0.1, safety_only_percent = 100, liveness_limit_seconds = 5 }}
+        workload = [{{ name = "{workload}", clients = 2 }}]""")
+    return path
+
+
+class Boundary(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.module = compiled("mistakes", MISTAKEN)
+        (LAB / "none").mkdir()
+
+    def report(self, name, *words):
+        """Standard output must hold nothing else."""
+        command = [LAB / "prefix/bin/orrery-sim", "--load", self.module, "run", "--json", *words, "--scenario"]
+        done = subprocess.run([*command, write_scenario(f"{name}.toml", name)], cwd=LAB, capture_output=True, check=False)
+        report = json.loads(done.stdout)
+        self.assertEqual(done.returncode, report["exit_code"])
+        return report
+
+    def campaign(self, name, code, *words):
+        return simulate(self.module, "campaign", "--scenarios-dir", "none", "--canary-seeds", 0, "--seeds", 1, *words,
+                        "--scenarios", write_scenario(f"{name}.toml", name), code=code)
+
+    def test_every_way_to_end_a_run_is_the_modules_and_has_its_function(self):
+        for name, (_, event) in MISTAKES.items():
+            with self.subTest(name):
+                report = self.report(name.lower())
+                self.assertEqual(report["signature"], f"node_crashed/module/{event} @ {name}")
+                self.assertRegex(report["words"], rf"^the module's code for {name.lower()} failed: .*\n  at {name} ")
+                self.assertEqual("overflowed" in report["words"], name == "Deep")
+        self.assertEqual(self.report("range")["signature"], "safety/exception/std::out_of_range @ Range")
+
+    def test_a_step_that_spins_is_named_at_the_limit_of_a_campaign(self):
+        text = self.campaign("spin", 12, "--cpu-limit", 6)
+        self.assertIn("\nYour module crashed, hung", text)
+        self.assertIn("1 x node_crashed/module/hangs @ Calls::Run", text)
+
+    def test_a_pass_needs_calls_of_the_cluster_and_no_output_disturbs_it(self):
+        self.assertEqual(self.report("chat")["signature"], "ok")
+        self.campaign("chat", 0)
+        self.assertIn("did work under faults", self.campaign("idle", 15))
+
+    def test_a_crash_is_replayed_by_its_id_and_from_a_capsule_of_the_last_release(self):
+        text = self.campaign("price", 12, "--history", "past", "--new-history")
+        self.assertIn("at Price ", simulate(self.module, *re.search(r"replay \w{8} .*", text)[0].split(), code=12))
+        self.report("price", "--capsule", "old.capsule")
+        (LAB / "old.capsule").write_text((LAB / "old.capsule").read_text().replace("module/", "").replace(" @ Price", ""))
+        self.assertIn("is a signature of release 0.4.0", simulate(self.module, "replay", "old.capsule", code=12))
+        self.assertIn("at Price ", simulate(self.module, "explain", "old.capsule"))
+
+
 class Interface(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.module = compiled("trials", TRIALS)
 
     def trial(self, name, code):
-        (LAB / "trial.toml").write_text(f"""title = "t"
-            cluster = {{ placement = true, random_knobs = false }}
-            run = {{ safety_seconds = 0.1, safety_only_percent = 100, liveness_limit_seconds = 5 }}
-            workload = [{{ name = "{name}", clients = 2 }}]""")
-        return simulate(self.module, "run", "--scenario", "trial.toml", code=code)
+        return simulate(self.module, "run", "--scenario", write_scenario("trial.toml", name), code=code)
 
     def test_steps_follow_the_set_up_and_may_be_slow_or_give_up(self):
         self.assertIn("2 with an unknown outcome", self.trial("surface", 0))
@@ -153,7 +236,7 @@ class Interface(unittest.TestCase):
         self.assertRegex(self.trial("early", 10), r"(?s)seed 1: ---a-b\n.*early: <b> \(says early0/client0 #1\)")
 
     def test_mistakes_of_a_module_are_named(self):
-        self.assertIn("node code called clock_gettime", self.trial("clock", 12))
+        self.assertIn("code for clock failed: it called clock_gettime", self.trial("clock", 12))
         self.assertRegex(self.trial("thrower", 10), r"(?s)seed 1: exception\n.*no such\\x0aseat")
         self.assertIn("beyond its step", self.trial("keeper", 12))
         self.assertIn("SetUp of unready: never", self.trial("unready", 11))

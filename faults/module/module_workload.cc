@@ -11,8 +11,11 @@
 #include "faults/run/violation.h"
 #include "runtime/base/escape.h"
 #include "runtime/clock.h"
+#include "runtime/fiber/fiber.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
+#include "sim/crash/inside_module.h"
+#include "sim/inside_node.h"
 
 namespace orrery::faults {
 namespace {
@@ -29,9 +32,12 @@ class FiberLoop final : public ClientLoop {
       : client_(&client), timeout_(timeout), pauses_(pauses) {}
 
   void EndStep() { client_ = nullptr; }
+  bool has_run_a_job() const { return has_run_a_job_; }
 
   void Run(const Job& job) override {
     WorkloadClient& client = OfStep();
+    const sim::InsideModule boundary("", sim::InsideModule::Code::kClient);
+    has_run_a_job_ = true;
     job({client.kv, *client.transactions, *client.rpc, *client.pd,
          Deadline::After(client.runtime.clock.Now(), timeout_)});
   }
@@ -50,6 +56,7 @@ class FiberLoop final : public ClientLoop {
   WorkloadClient* client_;
   const Duration timeout_;
   Random pauses_;
+  bool has_run_a_job_ = false;
 };
 
 /// It becomes part of signatures, and so of file names.
@@ -83,6 +90,7 @@ class ModuleWorkload::Call final : public simulation::Step {
   Call(const Call&) = delete;
   Call& operator=(const Call&) = delete;
 
+  bool has_used_cluster() const { return loop_->has_run_a_job(); }
   const ClusterClient& client() const override { return client_; }
   uint64_t id() const override { return id_; }
   uint64_t Random(uint64_t bound) override { return bound == 0 ? draws_.NextU64() : draws_.Below(bound); }
@@ -124,14 +132,33 @@ Operation ModuleWorkload::Draw(uint32_t /*client*/, Random random) const {
   return {.kind = OperationKind::kStep, .detail = random.NextU64() >> 32};
 }
 
+ModuleWorkload::~ModuleWorkload() {
+  const sim::InsideModule boundary(name_, sim::InsideModule::Code::kAlone);
+  user_.reset();
+}
+
 Status ModuleWorkload::Invoke(Method method, Call& call) {
+  using enum sim::InsideModule::Code;
+  const sim::InsideModule boundary(name_, method == &simulation::Workload::Run ? kStep : kAlone);
   try {
     if (user_ == nullptr) user_.reset(make_());
     return (user_.get()->*method)(call);
   } catch (const std::exception& error) {
+    if (!has_failed()) thrown_ = Thrown{.type = &typeid(error), .stack = sim::LastThrowOfModule()};
     call.Fail("exception", error.what());
     return Status(StatusCode::kCancelled, "an exception ended it");
   }
+}
+
+LawReport ModuleWorkload::JudgeOperations() {
+  if (!thrown_ || Fiber::Current() != nullptr) return verdict_;  // A fiber's stack is too small for naming frames.
+  const sim::OutsideNode outside;
+  const std::vector<sim::StackFrame> frames = sim::TellingFrames(thrown_->stack.Frames(), true);
+  verdict_.kind =
+      fmt::format("{} @ {}", sim::PlainTypeName(*thrown_->type), frames.empty() ? name_ : frames[0].function);
+  verdict_.words += sim::FramesText(frames);
+  thrown_.reset();
+  return verdict_;
 }
 
 Status ModuleWorkload::Insist(Method method, std::string_view actor, WorkloadClient& client, Deadline deadline) {
@@ -152,6 +179,7 @@ Status ModuleWorkload::SetUp(WorkloadClient& client, Deadline deadline) {
 void ModuleWorkload::Run(WorkloadClient& client, const Operation& operation) {
   Call call(*this, client, fmt::format("client{}", client.index), operation.ordinal, Random(operation.detail));
   const Status status = Invoke(&simulation::Workload::Run, call);
+  has_worked_ |= status.ok() && call.has_used_cluster();
   if (status.ok()) return outcomes().Count(client, OperationOutcome::Acknowledged());
   call.Note("returns " + status.ToString());
   // The error may be the user's own, so it needs no cause in the cluster.

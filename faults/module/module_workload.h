@@ -3,12 +3,15 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <typeinfo>
 #include <utility>
 
 #include "faults/module/simulation.h"
 #include "runtime/base/ids.h"
+#include "sim/crash/call_stack.h"
 #include "workloads/workload.h"
 
 namespace orrery::faults {
@@ -28,6 +31,7 @@ class ModuleWorkload final : public Workload {
   /// `make` is first called by SetUp, so that checking a scenario runs none of the user's code.
   ModuleWorkload(std::string name, simulation::Workload* (*make)(), const WorkloadOptions& options)
       : name_(std::move(name)), make_(make), timeout_(options.operation_timeout) {}
+  ~ModuleWorkload() override;
 
   /// Call it before SetUp.
   void JoinRun(Setting setting) { setting_ = std::move(setting); }
@@ -35,6 +39,8 @@ class ModuleWorkload final : public Workload {
   Status SetUp(WorkloadClient& client, Deadline deadline);
   /// Whether the user's code has reported a violation.
   bool has_failed() const { return verdict_.verdict == LawReport::Verdict::kBroken; }
+  /// Whether a step has called the cluster, and has succeeded.
+  bool has_worked() const { return has_worked_; }
 
   std::string_view name() const override { return name_; }
   std::string_view law() const override { return "The module reports no violation."; }
@@ -47,8 +53,13 @@ class ModuleWorkload final : public Workload {
  private:
   class Call;
   using Method = Status (simulation::Workload::*)(simulation::Step&);
+  /// The exception that has failed the run.
+  struct Thrown {
+    const std::type_info* type = nullptr;
+    sim::CallStack stack;
+  };
 
-  LawReport JudgeOperations() override { return verdict_; }
+  LawReport JudgeOperations() override;
   Status Invoke(Method method, Call& call);
   Status Insist(Method method, std::string_view actor, WorkloadClient& client, Deadline deadline);
 
@@ -58,6 +69,8 @@ class ModuleWorkload final : public Workload {
   Setting setting_;
   std::unique_ptr<simulation::Workload> user_;
   LawReport verdict_;
+  std::optional<Thrown> thrown_;  ///< Until `verdict_` names its place.
+  bool has_worked_ = false;
 };
 
 }  // namespace orrery::faults

@@ -15,6 +15,7 @@
 #include "faults/run/simulation.h"
 #include "faults/scenario/run_features.h"
 #include "faults/scenario/scenario.h"
+#include "faults/scenario/scenario_folder.h"
 
 namespace orrery::faults {
 namespace {

@@ -15,7 +15,7 @@ ReplayVerdict JudgeReplay(const Capsule& capsule, const SimulationReport& report
                         .shown = Signature(report),
                         .recorded_by = capsule.build,
                         .replayed_by = this_build};
-  verdict.reproduced = verdict.expected == verdict.shown;
+  verdict.reproduced = MatchesSignature(verdict.expected, verdict.shown);
   verdict.same_build = capsule.build == this_build && this_build.commit != "unknown";
   const bool comparable =
       verdict.same_build && own_choices && report.events > 0 && !capsule.expected.fingerprint.empty();

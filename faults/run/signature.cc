@@ -1,10 +1,14 @@
 #include "faults/run/signature.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <array>
 #include <cctype>
 
 #include "faults/run/simulation.h"
+#include "sim/crash/crash_report.h"
+#include "sim/inside_node.h"
 
 namespace orrery::faults {
 namespace {
@@ -14,6 +18,9 @@ constexpr std::array<std::string_view, 9> kTopFolders = {"runtime/", "raft/",   
                                                          "sim/",     "workloads/", "faults/",  "cli/"};
 
 constexpr size_t kMessageFormBytesMax = 100;
+
+constexpr std::string_view kBeforePlace = " @ ";
+constexpr std::string_view kOfModule = "module/";
 
 /// From the innermost folder that has one of these names: no folder of ours lies in another one of them. A library's
 /// file as its build names it.
@@ -34,7 +41,66 @@ std::string_view Trimmed(std::string_view text) {
   return text.substr(first, text.find_last_not_of(" \t\r\n") - first + 1);
 }
 
+bool RemoveBeginning(std::string_view& text, std::string_view beginning) {
+  if (!text.starts_with(beginning)) return false;
+  text.remove_prefix(beginning.size());
+  return true;
+}
+
+/// The signature that release 0.4.0 gave a run which now ends with `shown`.
+std::string CoarseSignature(std::string_view shown) {
+  if (RemoveBeginning(shown, "not_reproduced/")) return "not_reproduced/" + CoarseSignature(shown);
+  for (const std::string_view divided :
+       {"safety/exception/", "undecided/cpu-limit/", "undecided/wall-limit/", "undecided/out-of-memory/"}) {
+    if (shown.starts_with(divided)) return std::string(divided.substr(0, divided.size() - 1));
+  }
+  const size_t place = shown.rfind(kBeforePlace);
+  if (place == std::string_view::npos) return std::string(shown);
+  const std::string code(shown.substr(0, shown.find('/') + 1));
+  std::string_view event = shown.substr(0, place).substr(std::min(code.size(), place));
+  RemoveBeginning(event, kOfModule);
+  if (event == sim::kBlocks) return "undecided/wall-limit";
+  if (event == sim::kHangs) return "undecided/cpu-limit";
+  if (event.starts_with("uncaught ")) return code + "Aborted";
+  if (!RemoveBeginning(event, "calls ")) return code + std::string(event);
+  if (event.ends_with("exit") || event == "_Exit") return "harness/no-report";
+  return code + (event == "pthread_create" ? "sim/rocks/hooks.cc: unreachable"
+                                           : AssertionSite("sim/interpose/os_interposer.cc", sim::kStaysOffTheSystem));
+}
+
 }  // namespace
+
+std::string SymptomOfCrash(const sim::Crash& crash) {
+  std::string event = crash.event;
+  if (!crash.assertion_file.empty()) {
+    const std::string_view file = crash.assertion_file;
+    // A module's sources may lie anywhere.
+    event = AssertionSite(crash.is_of_module ? file.substr(file.rfind('/') + 1) : file, crash.event);
+    const bool is_shared =
+        crash.event == "unreachable" || event.starts_with("runtime/base/") || event.starts_with("runtime/fiber/");
+    if (!crash.is_of_module && !is_shared) return event;
+  }
+  return fmt::format("{}{}{}{}", crash.is_of_module ? kOfModule : "", event, kBeforePlace, crash.place);
+}
+
+bool IsCrashOfModule(std::string_view signature) {
+  return RemoveBeginning(signature, "node_crashed/") && signature.starts_with(kOfModule);
+}
+
+bool MatchesSignature(std::string_view recorded, std::string_view shown) {
+  if (recorded == shown) return true;
+  const std::string coarse = CoarseSignature(shown);
+  // The site of an assertion in a module had the folders of its file.
+  return recorded == coarse || (IsCrashOfModule(shown) && recorded.starts_with("node_crashed/") &&
+                                recorded.ends_with(coarse.substr(coarse.find('/'))));
+}
+
+std::string CoarseSignatureWarning(std::string_view recorded, std::string_view shown) {
+  if (recorded == shown || !MatchesSignature(recorded, shown)) return "";
+  return fmt::format(
+      R"("{}" is a signature of release 0.4.0, which also matches failures in other places. This one is "{}".)",
+      recorded, shown);
+}
 
 std::string AssertionSite(std::string_view file, std::string_view condition) {
   return std::string(FromRoot(Trimmed(file))) + ": " + std::string(Trimmed(condition));

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "faults/run/simulation.h"
+#include "sim/crash/crash_report.h"
 
 namespace orrery::faults {
 namespace {
@@ -37,6 +38,35 @@ TEST_CASE("Signature: a crash is its site alone") {
                                 .outcome = "node-crashed",
                                 .symptom = AssertionSite("/src/storage/engine.cc", "open_")};
   CHECK(Signature(report) == "node_crashed/storage/engine.cc: open_");
+}
+
+TEST_CASE("Signature: a crash names its place, and what release 0.4.0 called it still matches") {
+  const auto signature = [](bool of_module, const char* event, const char* file = "") {
+    const sim::Crash crash{.is_of_module = of_module, .event = event, .assertion_file = file, .place = "F"};
+    return Signature(
+        {.exit_code = ExitCode::kNodeCrashed, .outcome = "node-crashed", .symptom = SymptomOfCrash(crash)});
+  };
+  CHECK(signature(false, "open_", "storage/engine.cc") == "node_crashed/storage/engine.cc: open_");
+  CHECK(signature(true, "sold", "/home/a/shop.cc") == "node_crashed/module/shop.cc: sold @ F");
+  const std::pair<std::string, std::string> coarse_and_fine[] = {
+      {"node_crashed/Segmentation fault", signature(false, "Segmentation fault")},
+      {"node_crashed/Aborted", signature(true, "uncaught int")},
+      {"node_crashed/runtime/base/status.h: ok()", signature(false, "ok()", "runtime/base/status.h")},
+      {"node_crashed//home/a/shop.cc: sold", signature(true, "sold", "/home/b/shop.cc")},
+      {"node_crashed/sim/interpose/os_interposer.cc: node code stays off the operating system",
+       signature(true, "calls rand")},
+      {"node_crashed/sim/rocks/hooks.cc: unreachable", signature(true, "calls pthread_create")},
+      {"harness/no-report", signature(true, "calls exit")},
+      {"undecided/wall-limit", signature(true, "blocks")},
+      {"undecided/cpu-limit", "undecided/cpu-limit/everything"},
+      {"safety/exception", "safety/exception/std::out_of_range @ F"},
+      {"not_reproduced/node_crashed/Bus error", "not_reproduced/" + signature(false, "Bus error")}};
+  for (const auto& row : coarse_and_fine) {
+    CAPTURE(row.second);
+    CHECK_FALSE(CoarseSignatureWarning(row.first, row.second).empty());
+    CHECK_FALSE(MatchesSignature(row.second, row.first));
+    for (const auto& other : coarse_and_fine) CHECK(MatchesSignature(other.first, row.second) == (other == row));
+  }
 }
 
 }  // namespace

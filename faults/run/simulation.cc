@@ -166,7 +166,9 @@ class Simulation {
     const auto is_over = [this] {
       nemesis_.Look();
       replay_.Look();
-      return Broken() || (options_.external != nullptr && options_.external->finished());
+      if (options_.external == nullptr) return Broken();
+      if (AwaitsFirstFault()) answers_before_faults_ = options_.external->answers();
+      return Broken() || options_.external->finished();
     };
     const Duration began = world_.Now();
     const uint64_t last_event = plan_.safety_events == 0 ? UINT64_MAX : world_.events() + plan_.safety_events;
@@ -388,6 +390,17 @@ class Simulation {
     return undecided;
   }
 
+  bool AwaitsFirstFault() const { return plan_.has_listed_faults && nemesis_.tally().begun.empty(); }
+
+  bool IsExercised() const {
+    if (AwaitsFirstFault()) return false;
+    if (options_.external != nullptr) return options_.external->answers() > answers_before_faults_;
+    return workloads_.empty() || std::ranges::any_of(workloads_, [](const std::unique_ptr<Workload>& workload) {
+             const auto* const loaded = dynamic_cast<const ModuleWorkload*>(workload.get());
+             return loaded == nullptr ? workload->stats().acknowledged > 0 : loaded->has_worked();
+           });
+  }
+
   /// What is counted all the time, whatever becomes of the run.
   void FillCounts(SimulationReport& report) const {
     report.events = world_.events();
@@ -410,6 +423,7 @@ class Simulation {
       if (count > 0) report.faults[name] = count;
     }
     report.tally = plan_.capsule == nullptr ? nemesis_.tally() : replay_.tally();
+    report.tally.exercised = IsExercised();
     report.procedure_steps = crashes_.procedure_steps();
     report.probes = world_.ProbeHits();
     report.probes_during_faults = probes_during_faults_.value_or(report.probes);
@@ -445,6 +459,7 @@ class Simulation {
   const SimulationOptions& options_;
   Random random_;
   const ClientNames client_names_{plan_, options_.trace};  ///< The trace needs them before any client boots.
+  uint64_t answers_before_faults_ = 0;                     ///< Of the external clients.
   std::vector<ModuleWorkload*> modules_;                   ///< The workloads that come from modules.
   std::optional<Status> set_up_;                           ///< What the latest SetUp of one has returned.
   sim::World world_;

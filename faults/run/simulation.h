@@ -40,6 +40,8 @@ class ExternalClients {
   virtual void Start(sim::World& world) = 0;
   /// Asked after every event; true ends the safety phase.
   virtual bool finished() const = 0;
+  /// How often the cluster has sent them something so far.
+  virtual uint64_t answers() const { return 0; }
 };
 
 /// What one run is besides its scenario.

@@ -25,6 +25,7 @@ std::string SimulationReport::ToJson() const {
                          {"virtual_seconds", virtual_seconds},
                          {"cpu_seconds", cpu_seconds},
                          {"safety_only", safety_only},
+                         {"exercised", tally.exercised},
                          {"stores", stores},
                          {"acknowledged", acknowledged},
                          {"unknown", unknown},

@@ -279,6 +279,7 @@ RunPlan DrawPlan(const Scenario& written, const sim::ChoiceOptions& choices) {
                .safety_events = scenario.safety_events,
                .loses_majority = scenario.loses_majority,
                .joins = scenario.joins,
+               .has_listed_faults = !scenario.faults.empty(),
                .workloads = scenario.workloads,
                .faults = scenario.faults};
   // Of its own for each scenario, so that one seed of seven scenarios is seven clusters, not one seven times.

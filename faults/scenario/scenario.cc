@@ -10,6 +10,7 @@
 
 #include "api/pd/labels.h"
 #include "faults/scenario/placement_shape.h"
+#include "faults/scenario/scenario_folder.h"
 #include "faults/scenario/shared_blocks.h"
 #include "runtime/base/quote.h"
 #include "server/store_config.h"
@@ -269,17 +270,6 @@ Status SetConfig(Scenario& scenario, std::string text, std::string_view file) {
   ORRERY_RETURN_IF_ERROR(ParseClusterConfig(text, file).status());
   scenario.config_text = std::move(text);
   return Status::Ok();
-}
-
-Result<std::vector<std::string>> ListScenarios(const std::string& folder) {
-  std::error_code error;
-  std::vector<std::string> names;
-  for (const auto& entry : std::filesystem::directory_iterator(folder, error)) {
-    if (entry.path().extension() == ".toml") names.push_back(entry.path().stem().string());
-  }
-  if (error) return Status(StatusCode::kInvalidArgument, "scenario folder " + folder + ": " + error.message());
-  std::sort(names.begin(), names.end());
-  return names;
 }
 
 std::string FolderOption(const std::string& scenario, const std::string& folder, const std::string& usual) {

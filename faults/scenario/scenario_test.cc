@@ -1,4 +1,5 @@
 #include "faults/scenario/scenario.h"
+#include "faults/scenario/scenario_folder.h"
 
 #include <doctest/doctest.h>
 

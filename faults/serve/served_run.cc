@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 
@@ -39,6 +40,7 @@ class TrafficPump final : public ExternalClients {
   }
 
   bool finished() const override { return finished_; }
+  uint64_t answers() const override { return answers_; }
 
  private:
   void ScheduleTick(uint64_t tick) {
@@ -52,6 +54,7 @@ class TrafficPump final : public ExternalClients {
       for (const ClusterOutput& output : output_) trace_->Add(output);
       for (const ProgramInput& input : input_) trace_->Add(input);
     }
+    answers_ += std::ranges::count(output_, ClusterOutput::Kind::kBytes, &ClusterOutput::kind);
     output_.clear();
     if (finished_) {
       // Closes what the program left open, so that nothing waits for it while the cluster is checked.
@@ -73,6 +76,7 @@ class TrafficPump final : public ExternalClients {
   std::optional<TrafficTrace> trace_;
   std::vector<ProgramInput> input_;
   std::vector<ClusterOutput> output_;
+  uint64_t answers_ = 0;
   bool finished_ = false;
 };
 

@@ -16,12 +16,14 @@
 #include "faults/process/interrupt.h"
 #include "faults/process/worker_pool.h"
 #include "faults/run/count_text.h"
+#include "faults/run/signature.h"
 #include "faults/shrink/answers.h"
 #include "faults/shrink/capsule_edit.h"
 #include "faults/shrink/capsule_shrinker.h"
 #include "faults/shrink/patience.h"
 #include "faults/shrink/shrink_summary.h"
 #include "faults/shrink/story.h"
+#include "runtime/base/escape.h"
 #include "runtime/base/quote.h"
 #include "runtime/base/random.h"
 
@@ -151,7 +153,11 @@ Result<Capsule> ShrinkJob::Reproduce(Capsule start) {
                     fmt::format("{} ended with code {} and no report", program_name_, seen.exit_code));
     }
     last = seen.signature;
-    if (seen.signature != start.expected.signature) continue;
+    if (!MatchesSignature(start.expected.signature, seen.signature)) continue;
+    if (const std::string warning = CoarseSignatureWarning(start.expected.signature, last); !warning.empty()) {
+      fmt::print(stderr, "warning: {}\n", EscapeLine(warning));
+    }
+    salted.expected.signature = seen.signature;
     if (!options_.clean.empty()) {
       ORRERY_ASSIGN_OR_RETURN(const ReplayResult clean, RunReplay(options_.clean, file, {}, kGenerous));
       if (clean.signature != "ok") return Missing("the clean program fails too: " + clean.signature);

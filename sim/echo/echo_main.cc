@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "runtime/base/assert.h"
-#include "sim/crash_report.h"
+#include "sim/crash/crash_report.h"
 #include "sim/echo/echo_cluster.h"
 #include "sim/event_log.h"
 #include "sim/interpose/interpose.h"

@@ -18,8 +18,9 @@
 ///
 /// While node code runs (sim/inside_node.h) each of them ends the process with the name of the function, a
 /// backtrace and the node; outside they do what they always did. operator new and delete are replaced too, and assert()
-/// of a library fails like ORRERY_ASSERT. Threads and RocksDB's own symbols are sim/rocks/hooks.h's. In sanitizer
-/// builds nothing is replaced.
+/// of a library fails like ORRERY_ASSERT. A module may not call exit() or its relatives, and the places at which it
+/// throws are recorded (sim/crash/). Threads and RocksDB's own symbols are sim/rocks/hooks.h's. In sanitizer builds
+/// nothing is replaced.
 namespace orrery::sim {
 
 /// Where operator new puts things.

@@ -1,7 +1,6 @@
 // libc and libstdc++ as the simulator's executable wants them. See interpose.h.
 
 #include <dlfcn.h>
-#include <execinfo.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/epoll.h>
@@ -25,6 +24,7 @@
 #include <string>
 
 #include "runtime/base/assert.h"
+#include "sim/crash/inside_module.h"
 #include "sim/inside_node.h"
 #include "sim/interpose/engine_time.h"
 #include "sim/interpose/interpose.h"
@@ -60,11 +60,7 @@ bool self_check = false;
 
 [[noreturn]] __attribute__((noinline)) void Forbidden(const char* function) {
   orrery_sim_inside_node = 0;  // What follows may use the operating system.
-  void* frames[64];
-  const int depth = backtrace(frames, 64);
-  std::fprintf(stderr, "node code called %s\n", function);
-  backtrace_symbols_fd(frames, depth, 2);
-  orrery::AssertionFailed("node code stays off the operating system", function, __FILE__, __LINE__);
+  orrery::AssertionFailed(orrery::sim::kStaysOffTheSystem, function, __FILE__, __LINE__);
 }
 
 inline void Guard(const char* function) {
@@ -80,6 +76,13 @@ inline void Guard(const char* function) {
 template <class Function>
 Function Next(const char* name) {
   return reinterpret_cast<Function>(dlsym(RTLD_NEXT, name));
+}
+
+/// A run that a module ends would have no report, and perhaps the exit code of a success.
+[[noreturn]] void EndProcessBy(const char* function, int code) {
+  if (orrery::sim::InsideModule::Current() != nullptr) Forbidden(function);
+  Next<void (*)(int)>(function)(code);
+  __builtin_unreachable();
 }
 
 void FillRandom(void* out, size_t size) {
@@ -249,6 +252,19 @@ FILE* fopen64(const char* __restrict path, const char* __restrict mode) {
   Guard("fopen64");
   static const auto next = Next<FILE* (*)(const char*, const char*)>("fopen64");
   return next(path, mode);
+}
+
+void exit(int code) noexcept {
+  EndProcessBy("exit", code);
+}
+void quick_exit(int code) noexcept {
+  EndProcessBy("quick_exit", code);
+}
+void _exit(int code) {
+  EndProcessBy("_exit", code);
+}
+void _Exit(int code) noexcept {
+  EndProcessBy("_Exit", code);
 }
 
 // A library's assert() fails like one of ours: the report, and the signature of the failure, name its place.

@@ -3,7 +3,6 @@
 #include "sim/rocks/hooks.h"
 
 #include <dlfcn.h>
-#include <execinfo.h>
 #include <pthread.h>
 #include <rocksdb/status.h>
 
@@ -11,6 +10,7 @@
 #include <cstdio>
 #include <string>
 
+#include "sim/inside_node.h"
 #include "sim/rocks/hook_state.h"
 #include "sim/rocks/private_symbols.h"
 #include "sim/rocks/sim_env.h"
@@ -78,9 +78,7 @@ extern "C" int pthread_cond_clockwait(pthread_cond_t* condition, pthread_mutex_t
 extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attributes, void* (*start)(void*),
                               void* argument) {
   if (SimEnv::Current() != nullptr || hook_state().threads_forbidden) {
-    void* frames[64];
-    backtrace_symbols_fd(frames, backtrace(frames, 64), 2);
-    ORRERY_UNREACHABLE("a thread in the simulator: everything runs on one");
+    orrery::AssertionFailed(orrery::sim::kStaysOffTheSystem, "pthread_create", __FILE__, __LINE__);
   }
   static const auto original =
       Original<int (*)(pthread_t*, const pthread_attr_t*, void* (*)(void*), void*)>("pthread_create");

@@ -11,7 +11,7 @@
 ///
 ///   pthread_cond_wait, _timedwait, _clockwait   inside a RocksScope: run one queued background job instead
 ///                                               of sleeping; none left = deadlock = abort. Outside: libc's.
-///   pthread_create                              inside a RocksScope: abort with a backtrace, always. Outside:
+///   pthread_create                              inside a RocksScope: fail an assertion, always. Outside:
 ///                                               the same once ForbidThreads() was called, else libc's.
 ///   rocksdb::PeriodicTaskScheduler::Register    does nothing (every DB::Open starts a timer thread for it)
 ///   rocksdb::DBImpl::GenerateDbSessionId        from the boot's key and a counter

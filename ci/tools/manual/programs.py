@@ -40,7 +40,8 @@ class Command:
 
     @functools.cached_property
     def subcommands(self) -> dict[str, "Command"]:
-        listing = self.help.partition("\nSubcommands:\n")[2].partition("\n\n")[0]
+        sections = re.findall(r"^(?!Options|Positionals)(?:Subcommands|\w+ing .*|Other tools):\n((?:.+\n)+)", self.help, re.MULTILINE)
+        listing = "".join(sections)
         path = (*self.path, "DIR") if self.takes_argument_first else self.path
         return {name: Command(self.program, (*path, name)) for name in re.findall(r"^  ([\w-]+)", listing, re.MULTILINE)}
 

@@ -61,7 +61,7 @@ def verdict_of(done, signature):
             report = json.loads(line)
         except json.JSONDecodeError:
             break
-        if report.get("signature") == signature:
+        if report.get("signature") == signature or report.get("reproduced"):  # Also under a finer signature.
             return SAME
         if "signature" in report and not {done.exit_code, report.get("exit_code")} & set(NO_VERDICT):
             return OTHER

@@ -9,6 +9,7 @@
 #include <tuple>
 
 #include "faults/run/count_text.h"
+#include "faults/run/signature.h"
 #include "runtime/base/random.h"
 
 namespace orrery::faults {
@@ -33,6 +34,10 @@ class FailureTracker {
       const uint64_t failed = run.FailedSeeds(failure_.signature);
       return Open(position,
                   fmt::format("{} of {} failed.", failed, CountText(std::max(failed, run.SeedsOf()), "fresh seed")));
+    }
+    for (const auto& [finer, fresh] : run.failures) {
+      if (MatchesSignature(failure_.signature, finer))
+        return Open(position, fmt::format("Fresh seeds failed as {}.", FailureId(finer)));
     }
     for (const ExampleReplay& replay : run.replays) {
       if (replay.signature != failure_.signature || replay.outcome != ReplayOutcome::kFailed) continue;
@@ -139,7 +144,7 @@ std::string FailureId(std::string_view signature) {
 }
 
 std::optional<FailureState> TrackedFailure::previous_state() const {
-  return states.size() < 2 ? std::nullopt : std::optional(states[states.size() - 2]);
+  return states.size() < 2 ? inherited_state : std::optional(states[states.size() - 2]);
 }
 
 std::string_view TrackedFailure::novelty() const {
@@ -152,7 +157,13 @@ std::vector<TrackedFailure> TrackFailures(const std::vector<RunRecord>& runs) {
   std::set<std::string> seen;
   for (size_t position = 0; position < runs.size(); ++position) {
     for (const auto& [signature, failure] : runs[position].failures) {
-      if (seen.insert(signature).second) failures.push_back(FailureTracker(runs, signature, position).failure());
+      if (!seen.insert(signature).second) continue;
+      TrackedFailure tracked = FailureTracker(runs, signature, position).failure();
+      for (const TrackedFailure& coarse : failures) {
+        if (coarse.first_run == position || !MatchesSignature(coarse.signature, signature)) continue;
+        tracked.inherited_state = coarse.states[position - 1 - coarse.first_run];
+      }
+      failures.push_back(std::move(tracked));
     }
   }
   std::stable_sort(failures.begin(), failures.end(), [](const TrackedFailure& a, const TrackedFailure& b) {

@@ -34,9 +34,11 @@ struct TrackedFailure {
   std::vector<FailureState> states;  ///< After each run, from `first_run` on.
   std::string evidence;              ///< A sentence on why it has its present state.
   std::vector<FailureExample> examples;
+  /// The state, before `first_run`, of a failure with a signature of release 0.4.0 that matches this one.
+  std::optional<FailureState> inherited_state = {};
 
   FailureState state() const { return states.back(); }
-  /// Before the latest run. Nothing if that run is the first to have seen it.
+  /// Before the latest run. Nothing if that run is the first to have seen it, under any signature.
   std::optional<FailureState> previous_state() const;
   /// "new", "known" (it was open or quiet before the latest run) or "regressed" (it was gone).
   std::string_view novelty() const;

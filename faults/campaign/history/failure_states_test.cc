@@ -125,5 +125,18 @@ TEST_CASE("Run record: it survives its file; errors name the file and the key") 
   CHECK(error_with(R"("exit_code": 0)", R"("exit_code": 256)") == "r.json: exit_code: must be 0, or from 10 to 16");
 }
 
+TEST_CASE("States: a failure of release 0.4.0 stays open under its finer signature, which is not new") {
+  const auto failing = [](const std::string& signature) {
+    return RunRecord{.seeds = {{"s", 1}}, .failures = {{signature, {.exit_code = 12, .seeds = {{"s", 1}}}}}};
+  };
+  const std::vector<TrackedFailure> failures =
+      TrackFailures({failing("node_crashed/Aborted"), failing("node_crashed/Aborted @ F")});
+  REQUIRE(failures.size() == 2);
+  for (const TrackedFailure& failure : failures) {
+    CHECK(failure.state() == FailureState::kOpen);
+    CHECK(failure.novelty() == "known");
+  }
+}
+
 }  // namespace
 }  // namespace orrery::faults

@@ -196,7 +196,7 @@ std::string FailureDetails(const CampaignHistory& history, const std::vector<Com
   const FailureExample& best = failure.examples.front();
   std::string commands = fmt::format("# Found by run {}, on {}\n{}\n", best.run, ToString(best.build), best.command);
   if (best.form != ExampleForm::kServed)
-    commands += fmt::format("ci/replay {}  # In a checkout of Orrery\n", failure.id);
+    commands += fmt::format("orrery-sim replay {} --history .  # In the folder of this page\n", failure.id);
   for (const FailureExample& example : failure.examples) {
     if (example.has_capsule())
       commands += fmt::format("# Capsule: {}\n", CampaignHistory::CapsuleOf(failure.signature, example));
@@ -233,7 +233,7 @@ std::string HistoryPage(const CampaignHistory& history, const std::vector<Tracke
     return std::count_if(failures.begin(), failures.end(),
                          [&](const TrackedFailure& one) { return one.state() == state; });
   };
-  std::string html = HtmlVerdict(static_cast<sim::ExitCode>(runs.back().verdict));
+  std::string html = HtmlVerdict(static_cast<sim::ExitCode>(runs.back().verdict), runs.back());
   html += fmt::format("<p>That is the verdict of the latest run, {} ({}). The history holds {}, from {} on.</p>\n",
                       Escape(runs.back().name), Escape(runs.back().label), CountText(runs.size(), "run"),
                       Escape(DateOfRun(runs.front())));

@@ -17,7 +17,7 @@ import time
 import unittest
 
 SIM = os.path.abspath(sys.argv.pop(1))
-NO_PROGRESS, HARNESS, UNDECIDED = 11, 14, 15
+NO_PROGRESS, HARNESS, UNDECIDED, NOT_REPRODUCED = 11, 14, 15, 16
 TINY = 'title = "t"\n[run]\nsafety_seconds = 1\n[[workload]]\nname = "register"\nclients = 2\n'
 FAULT = '[[fault]]\nkind = "{}"\nevery_seconds = 0.2\nlasts_seconds = [0.05, 0.1]\n'
 # Runs out of its events, always in the same phase.
@@ -139,9 +139,18 @@ class Shards(Case):
         # One seed by hand, so that the test does not depend on what fits into a time.
         self.write("out/results.jsonl", self.sim("run --scenarios-dir many --scenario part007 --json"))
         plain = self.sim(f"{line} --seeds 1 --minutes 0.00001 --resume")
-        merged = self.sim("merge out", UNDECIDED)
+        merged = self.sim("merge out")
         for report in (plain, merged, self.read("out/report.html")):
             self.assertIn(", ".join(name for name in names if name != "part007"), report)
+
+    def test_files_that_only_look_like_scenarios_are_named_and_hidden_ones_are_not(self):
+        strays = ("b.TOML", "c.toml.txt", "d")
+        for name in ("a.toml", *strays):
+            self.write(f"mac/{name}", TINY)
+        for name in ("._a.toml", "README.md", "notes.txt"):
+            self.write(f"mac/{name}", "no scenario")
+        self.sim("campaign --scenarios-dir mac --canary-seeds 0 --seeds 1 --out out")
+        self.assertEqual(tuple(re.findall(r'"(.*)" looks like a scenario', self.read("out/report.txt"))), strays)
 
     def test_seeds_are_fresh_unless_only_their_number_is_given(self):
         def first_seed(line, code=0):
@@ -228,7 +237,8 @@ class Nights(Case):
     def test_a_programs_bug_switched_on_off_and_on_passes_through_every_state(self):
         self.write("s/calm.toml", CALM)
         # It also leaves a process behind, which must not keep the seed from ending.
-        self.write("app.sh", 'sleep 900 &\ntest -n "$REDIS_URL" || exit 9\ntest -e bug || exit 0\n'
+        self.write("app.sh", 'sleep 900 &\ntest -n "$REDIS_URL" || exit 9\ntest -e idle || redis-cli -u "$REDIS_URL" ping\n'
+                             'test -e bug || exit 0\n'
                              'printf "<script>alert(1)</script>\\n::error::\\033[2J\\n"\nexit 3\n')
         states = []
 
@@ -259,6 +269,8 @@ class Nights(Case):
         self.assertEqual(re.findall(r'<rect class="(\w+)"', self.read("history/index.html")),
                          ["rate", "rate", "open", "quiet", "gone", "open"])
         self.assertFalse([name for name in self.contents("history") if "recording" in name], "they may hold passwords")
+        (self.folder / "bug").rename(self.folder / "idle")
+        self.assertIn("your program never used", self.campaign("--scenarios calm --seeds 1 --out no -- sh app.sh", UNDECIDED))
         self.assertIn("cannot start absent", self.campaign("--scenarios calm --seeds 1 --out none -- absent", 1))
 
     def test_a_capsule_is_replayed_first_and_is_gone_only_on_evidence(self):
@@ -275,8 +287,11 @@ class Nights(Case):
         self.campaign("--scenarios fails --seeds 2 --history history --run hidden --shard 1/2 --out hidden/1")
         text = self.sim("merge hidden --history history --repository .", NO_PROGRESS)
         self.assertIn(f"open: {failure['signature']} (known), id {failure['id']}\n", text)
-        self.assertIn(f"ci/replay {failure['id']}\n", text)
-        self.sim(re.search(r"orrery-sim (replay .*)", text)[1], NO_PROGRESS)
+        by_file, by_id = re.findall(r"orrery-sim (replay .*)", text)
+        self.assertIn(f"replay {failure['id']} --history history", by_id)
+        for command in (by_file, by_id):
+            self.sim(command, NO_PROGRESS)
+        self.assertIn("history has no failure 0123abcd", self.sim("replay 0123abcd", 1))
         self.assertEqual(self.load("history/runs/hidden.json")["failures"], {}, "a replay does not count towards rates")
         self.write("known.toml", f'[[failure]]\nsignature = "{failure["signature"]}"\nreason = "planted"\nexpires = 2999-01-01\n')
         self.campaign(f"{line} --known-failures known.toml")
@@ -295,6 +310,12 @@ class Nights(Case):
         self.write(capsule, "of a version that cannot be read")  # Its seed stands in for it.
         self.assertRegex(self.campaign(line), r"\ngone: .*\n  Nothing failed, and commit \w{12} names it")
         self.assertFalse((self.folder / capsule).exists(), "a whole capsule goes with its failure")
+        self.sim(by_id, NOT_REPRODUCED)
+
+        # The bug returns, and no fresh seed meets it.
+        self.write("s/fails.toml", FAILS)
+        self.assertIn("(regressed)", self.campaign("--scenarios tiny --seeds 1 --history history", NO_PROGRESS))
+        self.sim(by_id, NO_PROGRESS)
 
     def test_a_ledger_is_taken_over(self):
         self.campaign("--scenarios fails --seeds 2 --ledger history --label old", NO_PROGRESS)

@@ -10,15 +10,18 @@
 #include "faults/campaign/report/summary.h"
 #include "faults/capsule/capsule.h"
 #include "faults/inject/procedure_watch.h"
+#include "faults/run/signature.h"
 #include "faults/scenario/scenario.h"
 
 namespace orrery::faults {
 namespace {
 
+constexpr const char* kNoTimeLeft = "no time was left";
+
 class FailureReplayer {
  public:
-  FailureReplayer(const CampaignSetup& setup, const SeedRunnerOptions& options)
-      : setup_(setup), options_(options), runner_(options) {}
+  FailureReplayer(const CampaignSetup& setup, const SeedRunnerOptions& options, uint64_t salts)
+      : setup_(setup), options_(options), salts_(salts), runner_(options) {}
 
   void Add(const CampaignHistory& history, const TrackedFailure& failure, const FailureExample& example) {
     SeedJob job{.scenario = example.scenario,
@@ -30,7 +33,7 @@ class FailureReplayer {
     const std::string capsule = history.PathOf(CampaignHistory::CapsuleOf(failure.signature, example));
     if (example.has_capsule() && ReadCapsule(capsule).ok()) job.capsule = capsule;
     ExampleReplay& replay = replays_.emplace_back(
-        ExampleReplay{.signature = failure.signature, .example = example.name, .words = "no time was left"});
+        ExampleReplay{.signature = failure.signature, .example = example.name, .words = kNoTimeLeft});
     if (const std::string why = job.capsule.empty() ? WhySeedCannotRun(example) : ""; !why.empty()) {
       replay.outcome = ReplayOutcome::kImpossible;
       replay.words = why;
@@ -71,7 +74,7 @@ class FailureReplayer {
     const std::vector<SeedJob> plain(waiting_.begin(), waiting_.end());
     for (size_t i = 0; i < plain.size(); ++i) {
       SeedJob job = plain[(FirstSeedOfRun(setup_.run) + i) % plain.size()];
-      for (job.salt = 1; !job.capsule.empty() && job.salt <= kReplaySalts; ++job.salt) waiting_.push_back(job);
+      for (job.salt = 1; !job.capsule.empty() && job.salt <= salts_; ++job.salt) waiting_.push_back(job);
     }
   }
 
@@ -79,10 +82,10 @@ class FailureReplayer {
     ExampleReplay& replay = replays_[job.tag];
     if (replay.outcome == ReplayOutcome::kFailed) return;
     if (result.ok()) {
-      if (++replay.passes < (job.capsule.empty() ? 1 : kReplaySalts + 1)) return;
+      if (++replay.passes < (job.capsule.empty() ? 1 : salts_ + 1)) return;
       replay.outcome = ReplayOutcome::kPassed;
       replay.words.clear();
-    } else if (result.finished() || result.signature == replay.signature) {
+    } else if (result.finished() || MatchesSignature(replay.signature, result.signature)) {
       replay.outcome = ReplayOutcome::kFailed;
       replay.shown = result.signature;
       replay.exit_code = result.exit_code;
@@ -95,25 +98,50 @@ class FailureReplayer {
 
   const CampaignSetup& setup_;
   const SeedRunnerOptions& options_;
+  const uint64_t salts_;
   SeedRunner runner_;
   std::vector<ExampleReplay> replays_;  ///< By SeedJob::tag.
   std::deque<SeedJob> waiting_;
 };
 
+struct DueExample {
+  const TrackedFailure* failure;
+  const FailureExample* example;
+  size_t tried_in = 0;  ///< One more than the position of the last run that has replayed it.
+};
+
+/// Those that have waited longest come first. Every shard finds the same order.
+std::vector<DueExample> ExamplesByAge(const std::vector<TrackedFailure>& failures, const std::vector<RunRecord>& runs,
+                                      bool gone) {
+  std::vector<DueExample> examples;
+  for (const TrackedFailure& failure : failures) {
+    if ((failure.state() == FailureState::kGone) != gone) continue;
+    for (const FailureExample& example : failure.examples) {
+      size_t tried_in = gone ? runs.size() : 0;
+      while (tried_in > 0 && runs[tried_in - 1].ReplayOf(failure.signature, example.name) == nullptr) --tried_in;
+      examples.push_back({&failure, &example, tried_in});
+    }
+  }
+  std::ranges::stable_sort(examples, {}, &DueExample::tried_in);
+  return examples;
+}
+
 }  // namespace
 
 Result<std::vector<ExampleReplay>> ReplayFailures(const CampaignHistory& history, const CampaignSetup& setup,
-                                                  uint64_t shard, const SeedRunnerOptions& options, uint32_t jobs,
+                                                  ReplayPart part, const SeedRunnerOptions& options,
                                                   const std::function<bool()>& stop) {
-  FailureReplayer replayer(setup, options);
-  uint64_t dealt = 0;
-  for (const TrackedFailure& failure : TrackFailures(history.RunsBefore(setup.run))) {
-    if (failure.state() == FailureState::kGone) continue;
-    for (const FailureExample& example : failure.examples) {
-      if (dealt++ % setup.shard_count == shard) replayer.Add(history, failure, example);
-    }
+  const std::vector<RunRecord> runs = history.RunsBefore(setup.run);
+  const std::vector<TrackedFailure> failures = TrackFailures(runs);
+  std::vector<DueExample> examples = ExamplesByAge(failures, runs, part.gone);
+  if (part.gone) examples.resize(std::min<size_t>(examples.size(), kGoneReplaysMax * setup.shard_count));
+  FailureReplayer replayer(setup, options, part.gone ? 0 : kReplaySalts);
+  for (size_t i = part.shard; i < examples.size(); i += setup.shard_count) {
+    replayer.Add(history, *examples[i].failure, *examples[i].example);
   }
-  return replayer.Run(jobs, stop);
+  ORRERY_ASSIGN_OR_RETURN(std::vector<ExampleReplay> replays, replayer.Run(part.jobs, stop));
+  if (part.gone) std::erase_if(replays, [](const ExampleReplay& replay) { return replay.words == kNoTimeLeft; });
+  return replays;
 }
 
 }  // namespace orrery::faults

@@ -16,11 +16,21 @@ namespace orrery::faults {
 /// A capsule is replayed unchanged, and then with this many different salts.
 constexpr uint64_t kReplaySalts = 20;
 
-/// Replays this shard's part of the history's failures that are not gone, in `jobs` processes. The replays of an
-/// example end with the first that fails. A capsule that cannot be read any more is replaced by its seed. When `stop`
-/// says so, what is left stays unfinished. Errors: those of SeedRunner. Blocks.
+/// A shard replays at most so many examples of failures that are gone, each once.
+constexpr size_t kGoneReplaysMax = 100;
+
+/// Which of the history's failures one call replays.
+struct ReplayPart {
+  bool gone = false;  ///< Those that are gone, instead of all others.
+  uint64_t shard = 0;
+  uint32_t jobs = 1;  ///< The number of processes.
+};
+
+/// Replays that part. The replays of an example end with the first that fails. A capsule that cannot be read any more
+/// is replaced by its seed. When `stop` says so, what is left stays unfinished; of failures that are gone it is left
+/// out, and comes first in the next run. Errors: those of SeedRunner. Blocks.
 Result<std::vector<ExampleReplay>> ReplayFailures(const CampaignHistory& history, const CampaignSetup& setup,
-                                                  uint64_t shard, const SeedRunnerOptions& options, uint32_t jobs,
+                                                  ReplayPart part, const SeedRunnerOptions& options,
                                                   const std::function<bool()>& stop);
 
 }  // namespace orrery::faults

@@ -9,6 +9,8 @@
 namespace orrery::faults {
 namespace {
 
+using Gaps = std::vector<std::string>;
+
 void AddShardGaps(const CampaignSummary& summary, Gaps& gaps) {
   const uint64_t count = summary.setup.shard_count;
   std::set<uint64_t> missing;
@@ -16,57 +18,69 @@ void AddShardGaps(const CampaignSummary& summary, Gaps& gaps) {
   for (const ShardRecord& shard : summary.shards) {
     missing.erase(shard.index);
     const std::string who = count == 1 ? "The campaign" : fmt::format("Shard {}/{}", shard.index, count);
-    if (shard.ending == ShardEnding::kInterrupted) gaps.sentences.push_back(who + " was interrupted.");
-    if (shard.ending == ShardEnding::kRunning) gaps.sentences.push_back(who + " was killed, or is still running.");
-    if (!shard.stopped.empty()) gaps.sentences.push_back(fmt::format("{} {}.", who, shard.stopped));
-    gaps.undecided = gaps.undecided || shard.ending != ShardEnding::kFinished;
+    if (shard.ending == ShardEnding::kInterrupted) gaps.push_back(who + " was interrupted.");
+    if (shard.ending == ShardEnding::kRunning) gaps.push_back(who + " was killed, or is still running.");
+    if (!shard.stopped.empty()) gaps.push_back(fmt::format("{} {}.", who, shard.stopped));
   }
   if (missing.empty()) return;
-  gaps.undecided = true;
-  gaps.sentences.push_back(fmt::format("{} of {} shards {} missing: number {}.", missing.size(), count,
-                                       missing.size() == 1 ? "is" : "are", fmt::join(missing, ", ")));
+  gaps.push_back(fmt::format("{} of {} shards {} missing: number {}.", missing.size(), count,
+                             missing.size() == 1 ? "is" : "are", fmt::join(missing, ", ")));
 }
 
 void AddSeedGaps(const CampaignSummary& summary, Gaps& gaps) {
-  if (summary.run.SeedsOf() == 0) {
-    gaps.undecided = true;
-    gaps.sentences.emplace_back("No seed finished.");
-  }
+  if (summary.run.SeedsOf() == 0) gaps.emplace_back("No seed finished.");
   std::vector<std::string> untested;
   for (const std::string& scenario : summary.setup.scenarios) {
     if (summary.run.SeedsOf(scenario) == 0) untested.push_back(scenario);
   }
   if (!untested.empty()) {
-    gaps.undecided = gaps.undecided || summary.scope == SummaryScope::kMerged;
-    gaps.sentences.push_back(fmt::format("{} of {} had no finished seed: {}.", untested.size(),
-                                         CountText(summary.setup.scenarios.size(), "scenario"),
-                                         fmt::join(untested, ", ")));
+    gaps.push_back(fmt::format("{} of {} had no finished seed: {}.", untested.size(),
+                               CountText(summary.setup.scenarios.size(), "scenario"), fmt::join(untested, ", ")));
+  }
+  std::vector<std::string> idle;
+  for (const auto& [scenario, totals] : summary.scenarios) {
+    if (totals.seeds > 0 && totals.exercised == 0) idle.push_back(scenario);
+  }
+  if (!idle.empty()) {
+    gaps.push_back(fmt::format(
+        summary.setup.command.empty()
+            ? fmt::runtime("No seed of {} did work under faults: either no operation on the cluster succeeded, or the "
+                           "run ended before its first fault.")
+            : fmt::runtime("No seed of {} did work under faults: either your program never used the addresses in "
+                           "ORRERY_REDIS, REDIS_URL or ORRERY_PD, or it ended before the first fault."),
+        fmt::join(idle, ", ")));
   }
   uint64_t without_result = 0;
   for (const auto& [scenario, totals] : summary.scenarios) without_result += totals.without_result;
-  if (without_result > 0) gaps.sentences.push_back(CountText(without_result, "seed") + " ended without a result.");
+  if (without_result > 0) gaps.push_back(CountText(without_result, "seed") + " ended without a result.");
 }
 
 void AddReplayGaps(const CampaignSummary& summary, Gaps& gaps) {
+  uint64_t postponed = 0;
   for (const TrackedFailure& failure : summary.failures) {
-    if (failure.previous_state().value_or(FailureState::kGone) == FailureState::kGone) continue;
+    if (failure.states.size() < 2) continue;
     for (const FailureExample& example : failure.examples) {
       const ExampleReplay* const replay = summary.run.ReplayOf(failure.signature, example.name);
       const std::string what = fmt::format("Failure {}, {} seed {},", failure.id, example.scenario, example.seed);
-      if (replay == nullptr) {
-        if (summary.scope == SummaryScope::kMerged) gaps.sentences.push_back(what + " was replayed by no shard.");
+      if (failure.previous_state() == FailureState::kGone) {
+        postponed += replay == nullptr && summary.scope == SummaryScope::kMerged ? 1 : 0;
+      } else if (replay == nullptr) {
+        if (summary.scope == SummaryScope::kMerged) gaps.push_back(what + " was replayed by no shard.");
       } else if (replay->outcome == ReplayOutcome::kUnfinished) {
-        gaps.sentences.push_back(fmt::format("{} was not replayed to the end: {}.", what, replay->words));
+        gaps.push_back(fmt::format("{} was not replayed to the end: {}.", what, replay->words));
       } else if (replay->outcome == ReplayOutcome::kImpossible) {
-        gaps.sentences.push_back(fmt::format("{} cannot be replayed: {}.", what, replay->words));
+        gaps.push_back(fmt::format("{} cannot be replayed: {}.", what, replay->words));
       }
     }
   }
+  if (postponed > 0)
+    gaps.push_back(
+        fmt::format("Later nights will replay {} of failures that are gone.", CountText(postponed, "example")));
 }
 
 }  // namespace
 
-Gaps FindGaps(const CampaignSummary& summary) {
+std::vector<std::string> FindGaps(const CampaignSummary& summary) {
   Gaps gaps;
   AddShardGaps(summary, gaps);
   AddSeedGaps(summary, gaps);

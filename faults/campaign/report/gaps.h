@@ -7,13 +7,8 @@
 
 namespace orrery::faults {
 
-/// The work that a campaign should have run and did not, described in sentences.
-struct Gaps {
-  std::vector<std::string> sentences;
-  bool undecided = false;  ///< Without a failure, its verdict is kUndecided.
-};
-
-/// Requires: the summary has its totals, its run and its failures.
-Gaps FindGaps(const CampaignSummary& summary);
+/// The work that a campaign should have run and did not, described in sentences. Requires: the summary has its totals,
+/// its run and its failures.
+std::vector<std::string> FindGaps(const CampaignSummary& summary);
 
 }  // namespace orrery::faults

@@ -49,11 +49,11 @@ std::string HtmlSection(std::string_view heading, std::string_view body_html) {
   return fmt::format("<section class=\"panel\"><h2>{}</h2>\n{}</section>\n", Escape(heading), body_html);
 }
 
-std::string HtmlVerdict(sim::ExitCode verdict) {
+std::string HtmlVerdict(sim::ExitCode verdict, const RunRecord& run) {
   const std::string_view not_ok = verdict == sim::ExitCode::kUndecided ? "warn" : "bad";
   return fmt::format("<div class=\"banner {}\"><b>Verdict: {} ({}).</b> {}</div>\n",
                      verdict == sim::ExitCode::kOk ? "ok" : not_ok, sim::ExitCodeName(verdict),
-                     static_cast<int>(verdict), VerdictSentence(verdict));
+                     static_cast<int>(verdict), VerdictSentence(verdict, run));
 }
 
 std::string HtmlBadge(FailureState state) {

@@ -14,7 +14,7 @@ namespace orrery::faults {
 /// A whole page, which may neither run scripts nor load anything.
 std::string HtmlPage(std::string_view title, std::string_view body_html);
 std::string HtmlSection(std::string_view heading, std::string_view body_html);
-std::string HtmlVerdict(sim::ExitCode verdict);
+std::string HtmlVerdict(sim::ExitCode verdict, const RunRecord& run);
 std::string HtmlBadge(FailureState state);
 /// A block of text that keeps its blanks and line breaks. Empty for an empty text.
 std::string HtmlBlock(std::string_view text);

@@ -71,7 +71,7 @@ std::string FailurePart(const CampaignSummary& summary, const TrackedFailure& fa
   }
   text += seeds_html;
   for (const std::string& command : FailedReplayCommands(summary, failure)) text += HtmlBlock(command);
-  return text + (open ? HtmlBlock(ReplayScriptLine(summary, failure)) : "") + "</article>\n";
+  return text + (open ? HtmlBlock(ReplayByIdLine(summary, failure)) : "") + "</article>\n";
 }
 
 std::string GroupPart(const CampaignSummary& summary, const FailureGroup& group) {
@@ -111,7 +111,8 @@ std::string NeverPart(const CampaignSummary& summary, const std::string& prefix,
 }  // namespace
 
 std::string ToHtml(const CampaignSummary& summary) {
-  std::string html = HtmlVerdict(summary.verdict) + fmt::format("<p>{}</p>\n", Escape(ExtentSentence(summary)));
+  std::string html =
+      HtmlVerdict(summary.verdict, summary.run) + fmt::format("<p>{}</p>\n", Escape(ExtentSentence(summary)));
   html += HtmlSection("Failures", FailuresPart(summary));
   html += HtmlSection("What did not run", HtmlList(summary.run.gaps, "Everything ran."));
   if (!summary.notes.empty()) html += HtmlSection("Notes", HtmlList(summary.notes, ""));

@@ -80,7 +80,8 @@ void AddPipelineSuite(pugi::xml_node suites, const CampaignSummary& summary) {
   SetAttribute(suite, "name", "pipeline");
   const pugi::xml_node test = AddCase(suite, "canaries, ledger, known failures and the campaign's end", 0);
   for (const std::string& reason : summary.blindness) AddFailure(test, "blind", reason);
-  if (summary.undecided) AddFailure(test, "undecided", fmt::format("{}", fmt::join(summary.run.gaps, " ")));
+  if (!summary.facts.machines.have_finished || !summary.facts.exercise.has_worked)
+    AddFailure(test, "undecided", fmt::format("{}", fmt::join(summary.run.gaps, " ")));
   SetTotals(suite, 0);
 }
 

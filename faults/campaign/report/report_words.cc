@@ -5,17 +5,36 @@
 
 #include "faults/campaign/report/summary.h"
 #include "faults/run/count_text.h"
+#include "faults/run/signature.h"
+#include "runtime/base/quote.h"
 
 namespace orrery::faults {
 
-std::string_view VerdictSentence(sim::ExitCode verdict) {
+namespace {
+
+std::string_view CrashSentence(const RunRecord& run) {
+  bool of_module = false;
+  bool of_store = false;
+  const auto note = [&](const std::string& signature) {
+    if (signature.starts_with("node_crashed/")) (IsCrashOfModule(signature) ? of_module : of_store) = true;
+  };
+  for (const auto& [signature, failure] : run.failures) note(signature);
+  for (const ExampleReplay& replay : run.replays) note(replay.shown);
+  if (!of_module) return "A store crashed or hung.";
+  return of_store ? "The code of your module failed, and so did that of a store."
+                  : "Your module crashed, hung, or broke one of the rules for modules.";
+}
+
+}  // namespace
+
+std::string_view VerdictSentence(sim::ExitCode verdict, const RunRecord& run) {
   switch (verdict) {
     case sim::ExitCode::kOk: return "Nothing failed that is not a known failure.";
     case sim::ExitCode::kSafety: return "A safety invariant or the program under test failed.";
     case sim::ExitCode::kLiveness: return "A cluster made no progress.";
-    case sim::ExitCode::kNodeCrashed: return "A store crashed.";
+    case sim::ExitCode::kNodeCrashed: return CrashSentence(run);
     case sim::ExitCode::kNondeterminism: return "Two runs of one seed differed.";
-    case sim::ExitCode::kUndecided: return "Part of the campaign did not run to its end.";
+    case sim::ExitCode::kUndecided: return "Part of the campaign did not run to its end, or tested nothing.";
     case sim::ExitCode::kNotReproduced: return "A failure did not happen again when its seed was repeated.";
     case sim::ExitCode::kUsage:
     case sim::ExitCode::kHarness: break;
@@ -110,9 +129,14 @@ std::vector<std::string> FailedReplayCommands(const CampaignSummary& summary, co
   return commands;
 }
 
-std::string ReplayScriptLine(const CampaignSummary& summary, const TrackedFailure& failure) {
+std::string ReplayByIdLine(const CampaignSummary& summary, const TrackedFailure& failure) {
   const bool has_example = !failure.examples.empty() || summary.run.failures.contains(failure.signature);
-  return summary.has_history && summary.setup.command.empty() && has_example ? "ci/replay " + failure.id : "";
+  const CampaignSetup& setup = summary.setup;
+  const bool needs_more =
+      !setup.command.empty() || failure.exit_code == static_cast<int>(sim::ExitCode::kNondeterminism);
+  if (summary.history_folder.empty() || !has_example || needs_more) return "";
+  return fmt::format("orrery-sim {}replay {} --history {}{}", setup.load_option, failure.id,
+                     QuoteForShell(summary.history_folder), setup.folder_option);
 }
 
 }  // namespace orrery::faults

@@ -6,7 +6,9 @@
 #include <utility>
 
 #include "faults/campaign/report/gaps.h"
+#include "faults/run/count_text.h"
 #include "faults/run/determinism.h"
+#include "faults/run/signature.h"
 #include "runtime/base/quote.h"
 
 namespace orrery::faults {
@@ -32,10 +34,34 @@ void SumUp(CampaignSummary& summary) {
       continue;
     }
     ++totals.seeds;
+    totals.exercised += result.exercised || !result.ok() ? 1 : 0;
     totals.cpu_seconds += result.cpu_seconds;
     totals.virtual_seconds += result.virtual_seconds;
     totals.acknowledged += result.acknowledged;
   }
+}
+
+/// One seed may rightly refuse a workload throughout, lack the protocol that it needs, or end before its first fault.
+/// So many seeds do not.
+constexpr uint64_t kSeedsWithoutSuccessMax = 20;
+
+bool HasWorked(const CampaignSummary& summary) {
+  bool has_any = false;
+  for (const auto& [scenario, totals] : summary.scenarios) {
+    if (totals.exercised == 0 && totals.seeds >= kSeedsWithoutSuccessMax) return false;
+    has_any = has_any || totals.exercised > 0;
+  }
+  return has_any;
+}
+
+/// Those of the run's fresh seeds and replays.
+std::set<std::string> ShownSignatures(const RunRecord& run) {
+  std::set<std::string> signatures;
+  for (const auto& [signature, failure] : run.failures) signatures.insert(signature);
+  for (const ExampleReplay& replay : run.replays) {
+    if (replay.outcome == ReplayOutcome::kFailed) signatures.insert(replay.shown);
+  }
+  return signatures;
 }
 
 /// All but the failures of fresh seeds, the gaps and the verdict.
@@ -47,19 +73,38 @@ void DescribeRun(CampaignSummary& summary) {
   run.build = summary.setup.build;
   run.program = summary.setup.program;
   for (const auto& [scenario, totals] : summary.scenarios) run.seeds[scenario] = totals.seeds;
-  run.complete = summary.shards.size() == summary.setup.shard_count;
+  // Seeds that tested nothing are no evidence that a failure is gone.
+  run.complete = summary.shards.size() == summary.setup.shard_count && (run.SeedsOf() == 0 || HasWorked(summary));
   for (const ShardRecord& shard : summary.shards) {
     run.complete = run.complete && shard.ending == ShardEnding::kFinished;
     run.replays.insert(run.replays.end(), shard.replays.begin(), shard.replays.end());
   }
-  for (const KnownFailure& known : summary.known) {
-    if (IsExpired(known, summary.today)) continue;
-    run.excuses[known.signature] = fmt::format("Excused until {}: {}", DateText(known.expires), known.reason);
-  }
+  const auto excuse = [&](const std::string& signature) {
+    const KnownFailure* const known = ExcuseOf(summary, signature);
+    if (known != nullptr)
+      run.excuses[signature] = fmt::format("Excused until {}: {}", DateText(known->expires), known->reason);
+  };
+  for (const KnownFailure& known : summary.known) excuse(known.signature);
+  for (const std::string& signature : ShownSignatures(run)) excuse(signature);
 }
 
-/// One seed may rightly refuse a workload throughout, or lack the protocol that it needs. So many seeds do not.
-constexpr uint64_t kSeedsWithoutSuccessMax = 20;
+/// Warns of signatures of release 0.4.0 that this run has matched, and tells of runs that were cut off.
+void AddNotes(CampaignSummary& summary) {
+  std::set<std::string> warnings;
+  for (const std::string& shown : ShownSignatures(summary.run)) {
+    if (const KnownFailure* const known = ExcuseOf(summary, shown))
+      warnings.insert(CoarseSignatureWarning(known->signature, shown));
+    for (const TrackedFailure& failure : summary.failures)
+      warnings.insert(CoarseSignatureWarning(failure.signature, shown));
+  }
+  warnings.erase("");
+  for (const std::string& warning : warnings) summary.notes.push_back("Warning: " + warning);
+  const auto cut_off = std::ranges::count_if(
+      summary.results, [](const SeedResult& result) { return result.ok() && !result.words.empty(); });
+  if (cut_off > 0)
+    summary.notes.push_back(CountText(static_cast<uint64_t>(cut_off), "seed") +
+                            " passed, although a limit or a signal cut off another run of each.");
+}
 
 void FindWorkloadsWithoutSuccess(CampaignSummary& summary) {
   for (const auto& [name, totals] : summary.workloads) {
@@ -98,18 +143,20 @@ void FindBlindness(CampaignSummary& summary) {
   }
 }
 
-ExitCode VerdictOf(const CampaignSummary& summary) {
-  std::set<int> codes;
+CampaignFacts FactsOf(const CampaignSummary& summary) {
+  CampaignFacts facts{.exercise = {.has_worked = HasWorked(summary), .is_blind = !summary.blindness.empty()}};
   for (const FailureGroup& group : summary.groups) {
-    if (ExcuseOf(summary, group.signature) == nullptr) codes.insert(group.exit_code);
+    if (ExcuseOf(summary, group.signature) == nullptr) facts.failures.insert(static_cast<ExitCode>(group.exit_code));
   }
   for (const ExampleReplay& replay : summary.run.replays) {
     const bool failed = replay.outcome == ReplayOutcome::kFailed;
-    if (failed && ExcuseOf(summary, replay.shown) == nullptr) codes.insert(replay.exit_code);
+    if (failed && ExcuseOf(summary, replay.shown) == nullptr)
+      facts.failures.insert(static_cast<ExitCode>(replay.exit_code));
   }
-  if (!codes.empty()) return static_cast<ExitCode>(*codes.begin());
-  if (!summary.blindness.empty()) return ExitCode::kHarness;
-  return summary.undecided ? ExitCode::kUndecided : ExitCode::kOk;
+  const auto has_finished = [](const ShardRecord& shard) { return shard.ending == ShardEnding::kFinished; };
+  const bool lacks_shards = summary.scope == SummaryScope::kMerged && summary.shards.size() < summary.setup.shard_count;
+  facts.machines.have_finished = !lacks_shards && std::ranges::all_of(summary.shards, has_finished);
+  return facts;
 }
 
 }  // namespace
@@ -123,7 +170,10 @@ double ScenarioTotals::SeedsPerCpuMinute() const {
 }
 
 const KnownFailure* ExcuseOf(const CampaignSummary& summary, const std::string& signature) {
-  const KnownFailure* const known = FindKnown(summary.known, signature);
+  const KnownFailure* known = FindKnown(summary.known, signature);
+  for (const KnownFailure& coarse : summary.known) {
+    if (known == nullptr && MatchesSignature(coarse.signature, signature)) known = &coarse;
+  }
   return known != nullptr && !IsExpired(*known, summary.today) ? known : nullptr;
 }
 
@@ -172,10 +222,10 @@ void FinishSummary(CampaignSummary& summary, const std::set<std::string>& existi
   }
   summary.never_seen.assign(unseen.begin(), unseen.end());
   FindBlindness(summary);
-  Gaps gaps = FindGaps(summary);
-  summary.run.gaps = std::move(gaps.sentences);
-  summary.undecided = gaps.undecided;
-  summary.verdict = VerdictOf(summary);
+  AddNotes(summary);
+  summary.run.gaps = FindGaps(summary);
+  summary.facts = FactsOf(summary);
+  summary.verdict = VerdictOf(summary.facts);
   summary.run.verdict = static_cast<int>(summary.verdict);
 }
 

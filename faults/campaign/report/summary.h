@@ -13,6 +13,7 @@
 #include "faults/campaign/history/ledger.h"
 #include "faults/campaign/history/run_record.h"
 #include "faults/campaign/report/matrix.h"
+#include "faults/campaign/report/verdict.h"
 #include "faults/campaign/seed_result.h"
 #include "faults/campaign/shard.h"
 #include "sim/exit_codes.h"
@@ -24,6 +25,7 @@ struct ScenarioTotals {
   uint64_t seeds = 0;           ///< Finished.
   uint64_t without_result = 0;  ///< SeedResult::finished() is false: not counted above.
   uint64_t failures = 0;        ///< Of both.
+  uint64_t exercised = 0;       ///< Finished seeds that did work under faults, or that failed.
   uint64_t run_twice = 0;
   uint64_t differences = 0;
   double cpu_seconds = 0;    ///< Of first runs of finished seeds.
@@ -49,9 +51,9 @@ struct CanaryRun {
 
 /// Who judges a summary, which decides what is missing from it.
 enum class SummaryScope : uint8_t {
-  kPlain,   ///< A campaign without a history. A scenario without a seed does not change its verdict.
+  kPlain,   ///< A campaign without a history.
   kShard,   ///< One of several. It says nothing about failures that it did not meet.
-  kMerged,  ///< A merge, or a campaign that writes its history. It is undecided unless everything ran.
+  kMerged,  ///< A merge, or a campaign that writes its history. It is undecided unless every shard ran.
 };
 
 /// Everything a campaign has to say: what reports are made of.
@@ -59,7 +61,7 @@ struct CampaignSummary {
   SummaryScope scope = SummaryScope::kPlain;
   CampaignSetup setup;
   std::vector<ShardRecord> shards;  ///< Those that there are, by index.
-  bool has_history = false;
+  std::string history_folder;       ///< Empty: there is no history.
   int today = 0;
   uint64_t seeds_of_this_part = 0;  ///< Without those of an earlier part that was resumed.
 
@@ -81,7 +83,7 @@ struct CampaignSummary {
   std::vector<TrackedFailure> failures;  ///< Of the earlier runs and this one.
   std::vector<std::string> never_seen;   ///< "probe NAME", "plan NAME", "fault NAME".
   std::vector<std::string> blindness;    ///< Why the pipeline itself is red; empty if it is not.
-  bool undecided = false;                ///< Too much did not run for the verdict to be kOk; see `run.gaps`.
+  CampaignFacts facts;
   sim::ExitCode verdict = sim::ExitCode::kOk;
 
   bool scenarios_changed() const;
@@ -93,9 +95,7 @@ void AddCanary(CampaignSummary& summary, SeedResult result);
 /// Adds them to the results, but to no sum of seeds. Requires: their lines can be parsed.
 void AddSweepFailures(CampaignSummary& summary, const SweepTally& sweeps);
 
-/// Sums, groups, compares and judges. The verdict is the gravest (lowest) exit code of the failures and failed replays
-/// that are not known; kHarness if there is none but the pipeline is blind or a known failure has expired; kUndecided
-/// if it was interrupted, no seed finished, or a merge lacks a shard or a scenario.
+/// Sums, groups and compares, gathers the facts, and derives the verdict from them.
 void FinishSummary(CampaignSummary& summary, const std::set<std::string>& existing);
 
 /// The known entry that excuses this signature today, or null.
@@ -104,8 +104,8 @@ const KnownFailure* ExcuseOf(const CampaignSummary& summary, const std::string& 
 /// The line that repeats a result of this campaign: run, serve, check-determinism or, for a file, replay.
 std::string CommandFor(const CampaignSetup& setup, const SeedResult& result, const std::string& file);
 
-/// What a verdict means, as a sentence.
-std::string_view VerdictSentence(sim::ExitCode verdict);
+/// What a verdict means for the failures of `run`, as a sentence.
+std::string_view VerdictSentence(sim::ExitCode verdict, const RunRecord& run);
 /// What ran, as a sentence.
 std::string ExtentSentence(const CampaignSummary& summary);
 /// "410 seeds in 125.0 s with 2 jobs: 3.28 seeds/s", without an earlier part that was resumed.
@@ -120,8 +120,9 @@ std::string StandingOf(const CampaignSummary& summary, const TrackedFailure& fai
 std::vector<const TrackedFailure*> FailuresWithoutSeeds(const CampaignSummary& summary);
 /// The lines that repeat the replays of this failure that failed in this run.
 std::vector<std::string> FailedReplayCommands(const CampaignSummary& summary, const TrackedFailure& failure);
-/// "ci/replay ID", or empty if the failure is not in a history or is that of a user's program.
-std::string ReplayScriptLine(const CampaignSummary& summary, const TrackedFailure& failure);
+/// The command that replays the failure by its id. Empty if it is not in a history, or needs more than one run of the
+/// simulator.
+std::string ReplayByIdLine(const CampaignSummary& summary, const TrackedFailure& failure);
 
 /// For the terminal: the verdict, the failures, what did not run, the details, and the verdict again.
 std::string ToText(const CampaignSummary& summary);

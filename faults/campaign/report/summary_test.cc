@@ -76,15 +76,42 @@ TEST_CASE("Verdict: a canary that passes, a silence, an interruption are not gre
   CHECK(interrupted.verdict == sim::ExitCode::kUndecided);
 }
 
-TEST_CASE("Verdict: a scenario without a seed is named by all, and makes only a merge undecided") {
+TEST_CASE("Verdict: a scenario without a seed is named, and changes no verdict") {
   for (const SummaryScope scope : {SummaryScope::kPlain, SummaryScope::kShard, SummaryScope::kMerged}) {
     CampaignSummary summary = Begun({Passed(1)});
     summary.scope = scope;
     summary.setup.scenarios = {"s", "idle"};
     FinishSummary(summary, {});
     CHECK(summary.run.gaps == std::vector<std::string>{"1 of 2 scenarios had no finished seed: idle."});
-    CHECK(summary.verdict == (scope == SummaryScope::kMerged ? sim::ExitCode::kUndecided : sim::ExitCode::kOk));
+    CHECK(summary.verdict == sim::ExitCode::kOk);
   }
+}
+
+TEST_CASE("Verdict: a pass needs work under faults, and from every scenario with twenty seeds") {
+  std::vector<SeedResult> results = {Passed(0)};
+  results[0].exercised = false;
+  const CampaignSummary idle = Finished(results);
+  CHECK(idle.verdict == sim::ExitCode::kUndecided);
+  CHECK_FALSE(idle.run.complete);
+  CHECK(idle.run.gaps.at(0).starts_with("No seed of s did work under faults"));
+  results.push_back(Passed(1));
+  results[1].scenario = "busy";
+  for (uint64_t seed = 1; seed < 20; ++seed) {
+    CHECK(Finished(results).verdict == sim::ExitCode::kOk);
+    results.push_back(results[0]);
+  }
+  CHECK(Finished(results).verdict == sim::ExitCode::kUndecided);
+}
+
+TEST_CASE("Verdict: a known failure of release 0.4.0 excuses its finer signatures, with a warning") {
+  const std::string coarse = "node_crashed/Segmentation fault";
+  const auto summary_with = [&](const std::string& known) {
+    return Finished({Failed(1, 12, coarse + " @ F")}, {{.signature = known, .reason = "r", .expires = 20270101}});
+  };
+  CHECK(summary_with(coarse).verdict == sim::ExitCode::kOk);
+  CHECK(summary_with(coarse).notes.at(0).find("release 0.4.0") != std::string::npos);
+  CHECK(summary_with(coarse + " @ F").notes.empty());
+  CHECK(summary_with(coarse + " @ G").verdict == sim::ExitCode::kNodeCrashed);
 }
 
 TEST_CASE("Verdict: a failure outranks a missing shard") {

@@ -23,7 +23,7 @@ std::string ScenarioTable(const CampaignSummary& summary) {
 std::string ReplayLines(const CampaignSummary& summary, const TrackedFailure& failure) {
   std::string text;
   for (const std::string& command : FailedReplayCommands(summary, failure)) text += PlainLines(command, "  ");
-  return text + PlainLines(ReplayScriptLine(summary, failure), "  ");
+  return text + PlainLines(ReplayByIdLine(summary, failure), "  ");
 }
 
 std::string GroupLines(const CampaignSummary& summary, const FailureGroup& group) {
@@ -78,7 +78,7 @@ std::string Names(const CampaignSummary& summary, const std::string& prefix, std
 std::string ToText(const CampaignSummary& summary) {
   const std::string verdict =
       fmt::format("verdict: {} ({})\n", sim::ExitCodeName(summary.verdict), static_cast<int>(summary.verdict));
-  std::string text = fmt::format("{}{}\n{}\n{}\n{}\n", verdict, VerdictSentence(summary.verdict),
+  std::string text = fmt::format("{}{}\n{}\n{}\n{}\n", verdict, VerdictSentence(summary.verdict, summary.run),
                                  PlainLines(ExtentSentence(summary)), FailureLines(summary), GapLines(summary));
   text += ScenarioTable(summary) + ThroughputText(summary) + "\n";
   if (const std::string shares = ToString(summary.judged); !shares.empty()) text += shares + "\n";

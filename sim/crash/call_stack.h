@@ -1,0 +1,56 @@
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <typeinfo>
+#include <vector>
+
+/// Call stacks of this process, with the names of their functions. Nothing here suspends.
+namespace orrery::sim {
+
+/// One function of a call stack. A function that was inlined has a frame of its own if there is debug information.
+struct StackFrame {
+  enum class Owner : uint8_t {
+    kProgram,  ///< The simulator, with the stores and what it links statically.
+    kSystem,   ///< The C and C++ libraries, with their headers.
+    kLibrary,  ///< Any other shared library, such as a module.
+  };
+
+  std::string function;  ///< As PlainFunctionName gives it; empty if it is not known.
+  std::string source;    ///< "file.cc:12", or else the name of the program or library.
+  Owner owner = Owner::kProgram;
+};
+
+/// The addresses of a call stack, the innermost first.
+class CallStack {
+ public:
+  /// Replaces the addresses by those of the caller's stack. If that is damaged it may crash, and then keeps the
+  /// addresses that it has found. Safe in a signal handler.
+  void Capture();
+  /// Reads the program's files, and needs more stack than a fiber has.
+  std::vector<StackFrame> Frames() const;
+
+ private:
+  std::array<uintptr_t, 96> addresses_ = {};
+  size_t size_ = 0;
+};
+
+/// Where a module's code last threw an exception. Empty in a build with a sanitizer.
+CallStack& LastThrowOfModule();
+
+/// The name of a function without its result, parameters and template arguments, which a rebuild may change.
+/// A lambda has the name of the function around it. `symbol` may be mangled. Pure.
+std::string PlainFunctionName(const char* symbol);
+/// The same for a type.
+std::string PlainTypeName(const std::type_info& type);
+
+/// The frames that tell a reader what happened: a module's own, or else the program's and its libraries'. It leaves out
+/// the innermost ones that only detect or report the failure. Pure.
+std::vector<StackFrame> TellingFrames(std::span<const StackFrame> frames, bool of_module);
+/// A line break and "  at FUNCTION (SOURCE)" for each of the first frames. Pure.
+std::string FramesText(std::span<const StackFrame> frames);
+
+}  // namespace orrery::sim
