@@ -88,7 +88,13 @@ void AddSqlBlacklistCommand(CLI::App& app, orrery::cli::Action& action) {
 
 int main(int argc, char** argv) {
   if (argc > 0) RestoreProcessName(argv[0]);
-  CLI::App app("Orrery: a replicated key-value database that also runs inside a deterministic simulator");
+  CLI::App app(
+      "Orrery is a replicated key-value database that also runs inside a deterministic simulator.\n\n"
+      "First start a cluster on this machine, and then use it from another terminal in the same folder:\n"
+      "  orrery dev\n"
+      "  export ORRERY_CONFIG=orrery-dev/cluster.toml\n"
+      "  orrery kv put greeting hello\n"
+      "  orrery kv get greeting\n");
   app.set_version_flag("--version", orrery::VersionLine("orrery"));
   app.require_subcommand(1);
   app.failure_message([](const CLI::App*, const CLI::Error& error) {
@@ -98,25 +104,29 @@ int main(int argc, char** argv) {
       "Exit codes: 0 ok; 1 usage or configuration; 2 key absent; 3 unavailable, no effect; 4 outcome unknown; 5 "
       "storage; 6 refused; 7 degraded and 8 critical (ctl health); 10 invariant violated; 15 undecided.");
   orrery::cli::Action action;
+  orrery::cli::AddDevCommand(app, action);
+  orrery::cli::AddKvCommands(app, action);
+  orrery::cli::AddWatchCommand(app, action);
+  orrery::cli::AddRedisCommand(app, action);
+  orrery::GroupNewCommands(app, "Trying Orrery and using its data");
   orrery::cli::AddStoreCommand(app, action);
   orrery::cli::AddHostCommand(app, action);
-  orrery::cli::AddDevCommand(app, action);
-  orrery::cli::AddRedisCommand(app, action);
-  orrery::cli::AddKvCommands(app, action);
   orrery::cli::AddControlCommands(app, action);
-  orrery::cli::AddWorkloadCommands(app, action);
-  orrery::cli::AddBenchCommand(app, action);
   orrery::cli::AddCertCommand(app, action);
-  orrery::cli::AddWatchCommand(app, action);
+  orrery::cli::AddEncryptionCommands(app, action);
+  orrery::GroupNewCommands(app, "Running a cluster");
   orrery::cli::AddBackupCommands(app, action);
   orrery::cli::AddRestoreCommand(app, action);
-  orrery::cli::AddEncryptionCommands(app, action);
   orrery::redis_import::AddRedisImportCommand(app, action);
-  AddSqlBlacklistCommand(app, action);
   AddMigrateCommand(app, action);
   orrery::inspect::AddInspectCommand(app, action);
   orrery::recovery::AddRecoverCommand(app, action);
+  orrery::GroupNewCommands(app, "Copying and repairing data");
+  orrery::cli::AddWorkloadCommands(app, action);
+  orrery::cli::AddBenchCommand(app, action);
+  AddSqlBlacklistCommand(app, action);
   orrery::cli::AddCompletionCommand(app, action);
+  orrery::GroupNewCommands(app, "Other tools");
   try {
     orrery::ParseCommandLine(app, argc, argv);
   } catch (const CLI::ParseError& error) {
