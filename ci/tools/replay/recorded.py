@@ -12,13 +12,14 @@ import pathlib
 import re
 import shlex
 import shutil
+import subprocess
 import tempfile
 import tomllib
 from collections.abc import Iterator
 
 from campaigns import branch
 from campaigns.failures import FILE, ID, Entry, histories_in, read_failures, system
-from common import BUILD, ROOT, Failure, Worktree, build, capture, must, run_main, say, show
+from common import BUILD, ROOT, Failure, Worktree, build, capture, must, run_main, say
 from nightly.campaign import LEDGER
 
 WORK = BUILD / "replay"
@@ -54,10 +55,11 @@ def from_entry(entry: Entry, history: pathlib.Path) -> Recorded:
     example = entry["examples"][0]
     if example["served"] and not example["capsule"]:
         raise Failure(f"{entry['id']} failed under `serve`, and has no recording: {history / FILE} has its command")
-    is_ours = history == WORK / "branch" / system() and example["run"].isdecimal()
+    run = example["run"].partition("-")[0]  # The attempt of a night that was run again follows a dash.
+    is_ours = history == WORK / "branch" / system() and run.isdecimal()
     return Recorded(example["build"]["commit"], example["build"]["patch"],
                     history / example["capsule"] if example["capsule"] else None, example["scenario"], str(example["seed"]),
-                    example["run"] if is_ours else "", example.get("crash_at", ""))
+                    run if is_ours else "", example.get("crash_at", ""))
 
 
 def usual_histories() -> Iterator[pathlib.Path]:
@@ -120,7 +122,8 @@ def program_for(recorded: Recorded, debug: bool) -> tuple[pathlib.Path, pathlib.
         for program in (*on_path, BUILD / "release" / PROGRAM, downloaded, BUILD / "quick" / PROGRAM):
             if is_build_of(program, recorded):
                 return program, pathlib.Path.cwd()
-    show([ROOT / "ci" / "deps", *["test"] * debug], "installing packages")
+    if subprocess.run([ROOT / "ci" / "deps", *["test"] * debug], check=False).returncode != 0:  # sudo needs the terminal.
+        raise Failure("installing packages failed")
     WORK.mkdir(parents=True, exist_ok=True)
     if not debug and download(recorded, downloaded):
         return downloaded, pathlib.Path.cwd()
