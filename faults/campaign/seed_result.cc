@@ -84,7 +84,7 @@ SeedResult FromObject(const json& object) {
   result.fingerprint = fields.Text("fingerprint");
   result.signature = fields.Text("signature");
   result.double_run = ParseDoubleRun(fields.Text("double_run"));
-  result.exercised = !object.contains("exercised") || fields.Flag("exercised");
+  if (object.contains("exercised")) result.exercised = fields.Flag("exercised");
   result.confirmed = fields.Flag("confirmed");
   result.spent_seconds = fields.Number("spent_seconds");
   result.memory_bytes = fields.Count("memory_bytes");

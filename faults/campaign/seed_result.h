@@ -32,10 +32,10 @@ struct SeedResult {
   std::string fingerprint;  ///< Empty if the run did not come to its end.
   std::string signature;    ///< faults/run/signature.h, or what the campaign makes of a run without a report.
   DoubleRun double_run = DoubleRun::kNone;
-  bool exercised = true;      ///< As in FaultTally. Release 0.4.0 did not say.
-  bool confirmed = false;     ///< The campaign's: a failure that its replay showed again.
-  double spent_seconds = 0;   ///< The campaign's: CPU time of all runs of this seed.
-  uint64_t memory_bytes = 0;  ///< The campaign's: peak of the first run.
+  std::optional<bool> exercised = {};  ///< As in FaultTally.
+  bool confirmed = false;              ///< The campaign's: a failure that its replay showed again.
+  double spent_seconds = 0;            ///< The campaign's: CPU time of all runs of this seed.
+  uint64_t memory_bytes = 0;           ///< The campaign's: peak of the first run.
   uint64_t events = 0;
   uint64_t acknowledged = 0;
   double cpu_seconds = 0;

@@ -392,8 +392,7 @@ class Simulation {
 
   bool AwaitsFirstFault() const { return plan_.has_listed_faults && nemesis_.tally().begun.empty(); }
 
-  bool IsExercised() const {
-    if (AwaitsFirstFault()) return false;
+  bool HasWorked() const {
     if (options_.external != nullptr) return options_.external->answers() > answers_before_faults_;
     return workloads_.empty() || std::ranges::any_of(workloads_, [](const std::unique_ptr<Workload>& workload) {
              const auto* const loaded = dynamic_cast<const ModuleWorkload*>(workload.get());
@@ -423,7 +422,8 @@ class Simulation {
       if (count > 0) report.faults[name] = count;
     }
     report.tally = plan_.capsule == nullptr ? nemesis_.tally() : replay_.tally();
-    report.tally.exercised = IsExercised();
+    report.tally.exercised = HasWorked() && !AwaitsFirstFault();
+    if (HasWorked() && AwaitsFirstFault() && plan_.has_thinned_faults) report.tally.exercised.reset();
     report.procedure_steps = crashes_.procedure_steps();
     report.probes = world_.ProbeHits();
     report.probes_during_faults = probes_during_faults_.value_or(report.probes);

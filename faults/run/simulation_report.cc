@@ -25,7 +25,6 @@ std::string SimulationReport::ToJson() const {
                          {"virtual_seconds", virtual_seconds},
                          {"cpu_seconds", cpu_seconds},
                          {"safety_only", safety_only},
-                         {"exercised", tally.exercised},
                          {"stores", stores},
                          {"acknowledged", acknowledged},
                          {"unknown", unknown},
@@ -43,6 +42,7 @@ std::string SimulationReport::ToJson() const {
                          {"probes", probes},
                          {"probes_during_faults", probes_during_faults}};
   for (const auto& [name, share] : judged) json["judged"][name] = {{"judged", share.judged}, {"total", share.total}};
+  if (tally.exercised) json["exercised"] = *tally.exercised;
   if (!procedure_steps.empty()) json["procedure_steps"] = procedure_steps;
   for (const WorkloadReport& workload : workloads) {
     json["workloads"].push_back({{"name", workload.name},

@@ -63,8 +63,10 @@ void DrawFounding(Random random, ClusterShape& shape) {
 }
 
 /// In some runs few faults come, and they stay: what a cluster does with those that it tolerates takes time to see.
-void DrawLastingFaults(Random random, std::vector<FaultPlan>& faults) {
+void DrawLastingFaults(Random random, RunPlan& run) {
   if (!random.Chance(kLastingShare)) return;
+  run.has_thinned_faults = true;
+  std::vector<FaultPlan>& faults = run.faults;
   std::erase_if(faults, [](const FaultPlan& plan) { return !FaultFieldsOf(plan.kind).lasts; });
   while (faults.size() > kLastingKinds) {
     faults.erase(faults.begin() + static_cast<std::ptrdiff_t>(random.Below(faults.size())));
@@ -279,7 +281,6 @@ RunPlan DrawPlan(const Scenario& written, const sim::ChoiceOptions& choices) {
                .safety_events = scenario.safety_events,
                .loses_majority = scenario.loses_majority,
                .joins = scenario.joins,
-               .has_listed_faults = !scenario.faults.empty(),
                .workloads = scenario.workloads,
                .faults = scenario.faults};
   // Of its own for each scenario, so that one seed of seven scenarios is seven clusters, not one seven times.
@@ -297,6 +298,8 @@ RunPlan DrawPlan(const Scenario& written, const sim::ChoiceOptions& choices) {
       random.Split(own).Split("spares").Between(scenario.spare_stores_low, scenario.spare_stores));
   const Random dimensions = random.Split(own).Split("dimensions");
   DrawDimensions(dimensions, plan);
+  plan.has_listed_faults = !scenario.faults.empty();
+  plan.has_thinned_faults = plan.faults.empty();
   DrawShards(plan);
   plan.shape.driver = DrawPlacement(random.Split(own).Split("placement"), scenario);
   plan.shape.placement = scenario.placement;
@@ -323,7 +326,7 @@ RunPlan DrawPlan(const Scenario& written, const sim::ChoiceOptions& choices) {
   }
   // A canary must die of its faults, and a generated run draws its own lasting one.
   if (scenario.random_knobs && !scenario.lying_fsync && !written.generation)
-    DrawLastingFaults(random.Split(own).Split("lasting faults"), plan.faults);
+    DrawLastingFaults(random.Split(own).Split("lasting faults"), plan);
   if (scenario.random_knobs) DrawFounding(random.Split(own).Split("founding"), plan.shape);
   // A run without workloads serves an outside program, whose expectations are not known.
   if (scenario.random_knobs && !scenario.lying_fsync && !plan.workloads.empty()) {

@@ -23,9 +23,10 @@ struct RunPlan {
   /// After the healing, the data is read and the replicas are compared. The run does not wait for placement, garbage
   /// collection or sleep.
   bool safety_only = false;
-  bool loses_majority = false;     ///< A RecoveryDrill takes the place of the last two phases.
-  bool joins = false;              ///< A JoiningDrill follows, and `safety_only` is set.
-  bool has_listed_faults = false;  ///< The scenario lists some, besides those that every seed may draw.
+  bool loses_majority = false;      ///< A RecoveryDrill takes the place of the last two phases.
+  bool joins = false;               ///< A JoiningDrill follows, and `safety_only` is set.
+  bool has_listed_faults = false;   ///< The scenario lists some.
+  bool has_thinned_faults = false;  ///< This seed has left all of them out, or has made them rare and lasting.
   std::vector<WorkloadPlan> workloads;
   /// Drawn anew while it runs; empty for a capsule.
   std::vector<FaultPlan> faults;

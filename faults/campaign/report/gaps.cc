@@ -39,7 +39,7 @@ void AddSeedGaps(const CampaignSummary& summary, Gaps& gaps) {
   }
   std::vector<std::string> idle;
   for (const auto& [scenario, totals] : summary.scenarios) {
-    if (totals.seeds > 0 && totals.exercised == 0) idle.push_back(scenario);
+    if (totals.has_tested_nothing()) idle.push_back(scenario);
   }
   if (!idle.empty()) {
     gaps.push_back(fmt::format(

@@ -34,7 +34,8 @@ void SumUp(CampaignSummary& summary) {
       continue;
     }
     ++totals.seeds;
-    totals.exercised += result.exercised || !result.ok() ? 1 : 0;
+    totals.exercised += result.exercised == true || !result.ok() ? 1 : 0;
+    totals.idle += result.exercised == false && result.ok() ? 1 : 0;
     totals.cpu_seconds += result.cpu_seconds;
     totals.virtual_seconds += result.virtual_seconds;
     totals.acknowledged += result.acknowledged;
@@ -48,8 +49,8 @@ constexpr uint64_t kSeedsWithoutSuccessMax = 20;
 bool HasWorked(const CampaignSummary& summary) {
   bool has_any = false;
   for (const auto& [scenario, totals] : summary.scenarios) {
-    if (totals.exercised == 0 && totals.seeds >= kSeedsWithoutSuccessMax) return false;
-    has_any = has_any || totals.exercised > 0;
+    if (totals.has_tested_nothing() && totals.seeds >= kSeedsWithoutSuccessMax) return false;
+    has_any = has_any || (totals.seeds > 0 && !totals.has_tested_nothing());
   }
   return has_any;
 }

@@ -26,6 +26,7 @@ struct ScenarioTotals {
   uint64_t without_result = 0;  ///< SeedResult::finished() is false: not counted above.
   uint64_t failures = 0;        ///< Of both.
   uint64_t exercised = 0;       ///< Finished seeds that did work under faults, or that failed.
+  uint64_t idle = 0;            ///< Those that passed without doing so, although they should have.
   uint64_t run_twice = 0;
   uint64_t differences = 0;
   double cpu_seconds = 0;    ///< Of first runs of finished seeds.
@@ -33,6 +34,7 @@ struct ScenarioTotals {
   double virtual_seconds = 0;
   uint64_t acknowledged = 0;
 
+  bool has_tested_nothing() const { return idle > 0 && exercised == 0; }
   /// Seeds per minute of CPU time, each run once; 0 if none.
   double SeedsPerCpuMinute() const;
 };
