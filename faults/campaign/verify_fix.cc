@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 #include <filesystem>
+#include <set>
 
 #include "faults/campaign/classify.h"
 #include "faults/campaign/progress.h"
@@ -13,6 +14,7 @@
 #include "faults/process/interrupt.h"
 #include "faults/run/signature.h"
 #include "faults/shrink/capsule_edit.h"
+#include "runtime/base/escape.h"
 
 namespace orrery::faults {
 namespace {
@@ -82,6 +84,9 @@ class Verification {
     ++tally.runs;
     if (result.signature == sim::ExitCodeName(ExitCode::kOk)) return;
     if (MatchesSignature(capsule_.expected.signature, result.signature)) {
+      const std::string warning = CoarseSignatureWarning(capsule_.expected.signature, result.signature);
+      if (!warning.empty() && warnings_.insert(warning).second)
+        fmt::print(stderr, "warning: {}\n", EscapeLine(warning));
       ++tally.same;
     } else {
       ++tally.other[result.signature];
@@ -106,6 +111,7 @@ class Verification {
   InterruptWatch watch_;
   ProgressLine progress_;
   WorkerPool pool_;
+  std::set<std::string> warnings_;  ///< Already printed.
   struct UnderWay {
     uint64_t salt = 0;
     bool is_after = false;

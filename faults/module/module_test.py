@@ -96,6 +96,11 @@ template <void (*Mistake)(Step&)> struct Calls : orrery::simulation::Workload {
   orrery::Status Run(Step& step) override { Mistake(step); return {}; }
   orrery::Status Check(Step&) override { return {}; }
 };
+void Nothing(Step&) {}
+struct Last : Calls<Nothing> {
+  ~Last() override { std::mutex guard; guard.lock(); guard.lock(); }
+};
+ORRERY_SIMULATION_WORKLOAD("last", Last);
 struct Loud {
   Loud() { std::cout << "{" << std::flush; }
   ~Loud() { std::cout << "}" << std::flush; }
@@ -201,6 +206,7 @@ class Boundary(unittest.TestCase):
                 self.assertRegex(report["words"], rf"^the module's code for {name.lower()} failed: .*\n  at {name} ")
                 self.assertEqual("overflowed" in report["words"], name == "Deep")
         self.assertEqual(self.report("range")["signature"], "safety/exception/std::out_of_range @ Range")
+        self.assertEqual(self.report("last")["signature"], "node_crashed/module/blocks @ Last::~Last")
 
     def test_a_step_that_spins_is_named_at_the_limit_of_a_campaign(self):
         text = self.campaign("spin", 12, "--cpu-limit", 6)

@@ -459,7 +459,7 @@ class Simulation {
   const SimulationOptions& options_;
   Random random_;
   const ClientNames client_names_{plan_, options_.trace};  ///< The trace needs them before any client boots.
-  uint64_t answers_before_faults_ = 0;                     ///< Of the external clients.
+  uint64_t answers_before_faults_ = 0;                     ///< To the external clients, until the first fault.
   std::vector<ModuleWorkload*> modules_;                   ///< The workloads that come from modules.
   std::optional<Status> set_up_;                           ///< What the latest SetUp of one has returned.
   sim::World world_;

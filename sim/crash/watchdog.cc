@@ -48,10 +48,12 @@ class Watchdog {
     rusage now = {};
     getrusage(RUSAGE_SELF, &now);
     const double cpu = CpuSecondsOf(now);
-    const bool is_same_turn = InsideNode::Current() != nullptr && InsideNode::turns() == turn_;
+    const InsideModule* const module = InsideModule::Current();
+    const bool is_same_turn = (InsideNode::Current() != nullptr || module != nullptr) && InsideNode::turns() == turn_;
     const bool has_slept = now.ru_nvcsw > last_.ru_nvcsw && now.ru_majflt == last_.ru_majflt &&
                            cpu - CpuSecondsOf(last_) < kSleeperSecondsMax;
-    sleeping_looks_ = is_same_turn && has_slept && orrery_sim_inside_node > 0 ? sleeping_looks_ + 1 : 0;
+    const bool may_wait = orrery_sim_inside_node == 0 && module == nullptr;  // The harness does, as for a trace.
+    sleeping_looks_ = is_same_turn && has_slept && !may_wait ? sleeping_looks_ + 1 : 0;
     if (!is_same_turn) turn_seen_at_ = cpu;
     turn_ = InsideNode::turns();
     last_ = now;
@@ -60,7 +62,6 @@ class Watchdog {
       sleeping_looks_ = 0;
     }
     const double computed = cpu - turn_seen_at_;
-    const InsideModule* const module = InsideModule::Current();
     const bool is_too_long =
         module == nullptr ? computed > kTurnSecondsMax : module->is_step() && computed > kStepSecondsMax;
     if (is_too_long || (is_at_cpu_limit && computed > cpu / 2)) ReportCrash(kHangs);

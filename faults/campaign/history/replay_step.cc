@@ -110,7 +110,7 @@ struct DueExample {
   size_t tried_in = 0;  ///< One more than the position of the last run that has replayed it.
 };
 
-/// Those that have waited longest come first. Every shard finds the same order.
+/// The examples that have waited longest for a replay come first. Every shard finds the same order.
 std::vector<DueExample> ExamplesByAge(const std::vector<TrackedFailure>& failures, const std::vector<RunRecord>& runs,
                                       bool gone) {
   std::vector<DueExample> examples;

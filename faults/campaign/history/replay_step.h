@@ -21,7 +21,7 @@ constexpr size_t kGoneReplaysMax = 100;
 
 /// Which of the history's failures one call replays.
 struct ReplayPart {
-  bool gone = false;  ///< Those that are gone, instead of all others.
+  bool gone = false;  ///< The failures that are gone, instead of all others.
   uint64_t shard = 0;
   uint32_t jobs = 1;  ///< The number of processes.
 };

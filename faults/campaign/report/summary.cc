@@ -43,7 +43,7 @@ void SumUp(CampaignSummary& summary) {
 }
 
 /// One seed may rightly refuse a workload throughout, lack the protocol that it needs, or end before its first fault.
-/// So many seeds do not.
+/// If so many seeds all do, the campaign is not testing what it should.
 constexpr uint64_t kSeedsWithoutSuccessMax = 20;
 
 bool HasWorked(const CampaignSummary& summary) {
@@ -55,7 +55,7 @@ bool HasWorked(const CampaignSummary& summary) {
   return has_any;
 }
 
-/// Those of the run's fresh seeds and replays.
+/// The signatures of the run's fresh seeds and replays.
 std::set<std::string> ShownSignatures(const RunRecord& run) {
   std::set<std::string> signatures;
   for (const auto& [signature, failure] : run.failures) signatures.insert(signature);

@@ -26,7 +26,7 @@ struct ScenarioTotals {
   uint64_t without_result = 0;  ///< SeedResult::finished() is false: not counted above.
   uint64_t failures = 0;        ///< Of both.
   uint64_t exercised = 0;       ///< Finished seeds that did work under faults, or that failed.
-  uint64_t idle = 0;            ///< Those that passed without doing so, although they should have.
+  uint64_t idle = 0;            ///< Seeds that passed without the work under faults that they should have done.
   uint64_t run_twice = 0;
   uint64_t differences = 0;
   double cpu_seconds = 0;    ///< Of first runs of finished seeds.
