@@ -143,6 +143,7 @@ void ReportCrashBySignal(int number, siginfo_t* info, void* /*context*/) {
   const auto call_began = reinterpret_cast<uintptr_t>(InsideModule::Current());
   const auto accessed = reinterpret_cast<uintptr_t>(info->si_addr);
   const bool has_overflowed = number == SIGSEGV && accessed < call_began && call_began - accessed < kOverflowBytesMax;
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): the simulator has one thread.
   ReportCrashOnce(strsignal(number), has_overflowed ? ". It has overflowed the 64 KiB stack of its call" : "");
 }
 

@@ -40,8 +40,8 @@ class Command:
 
     @functools.cached_property
     def subcommands(self) -> dict[str, "Command"]:
-        sections = re.findall(r"^(?!Options|Positionals)(?:Subcommands|\w+ing .*|Other tools):\n((?:.+\n)+)", self.help, re.MULTILINE)
-        listing = "".join(sections)
+        """They stand under "Subcommands", or at the top level under the headings of their groups."""
+        listing = "".join(re.findall(r"^(?:Subcommands|\w+ing [\w ]+|Other tools):\n((?:.+\n)+)", self.help, re.MULTILINE))
         path = (*self.path, "DIR") if self.takes_argument_first else self.path
         return {name: Command(self.program, (*path, name)) for name in re.findall(r"^  ([\w-]+)", listing, re.MULTILINE)}
 
