@@ -74,10 +74,10 @@ DIAGNOSES = {"ctl health": 8, "ctl store can-stop": 6, "ctl diagnostics": OK}
 
 def leaves(*words):
     """Every command that has none below it, as the program itself lists them."""
-    below = re.search(r"Subcommands:\n((?:  .*\n)+)", run(*words, "--help")[1])
+    below = re.findall(r"^(?:Subcommands|\w+ing [\w ]+|Other tools):\n((?:  .*\n)+)", run(*words, "--help")[1], re.M)
     if not below or " ".join(words) in NO_CLIENTS:
         return [" ".join(words)]
-    names = re.findall(r"^  (\S+)", below.group(1), re.M)
+    names = re.findall(r"^  (\S+)", "".join(below), re.M)
     return [leaf for name in names for leaf in leaves(*words, name)]
 
 

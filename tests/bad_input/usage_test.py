@@ -11,7 +11,7 @@ class CommandLine(Case):
 
     def test_commands(self):
         self.wrong(["A subcommand is required"])
-        self.wrong(['no command "nope"', "store, pd, host, dev, redis, kv, ctl, workload, bench"], "nope")
+        self.wrong(['no command "nope"', "dev, kv, watch, redis, store, pd, host, ctl, cert"], "nope")
         self.wrong(['no command "nope"', "get, ttl, put, del, cas, scan, checksum, delete-range, load, verify, shell"], "kv", "nope")
         self.wrong(['no command "nope"', "init, members, status"], "ctl", "nope")
         self.wrong(["A subcommand is required"], "kv")
@@ -120,7 +120,7 @@ class Simulator(Case):
     def test_command_line(self):
         self.wrong(["--seed", "x"], "run", "--seed", "x")
         self.wrong(["--nope"], "run", "--nope")
-        self.wrong(['no command "nope"', "run, replay, list", "shrink, check, explore"], "nope")
+        self.wrong(['no command "nope"', "run, list, serve", "replay, explain, view, shrink"], "nope")
         self.wrong(['no command "nope"'], "nope", "--seed", 1)
         self.wrong(["subcommand is required"])
         self.wrong(["--seeds", "5..1"], "check-determinism", "--seeds", "5..1")
