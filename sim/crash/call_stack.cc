@@ -19,12 +19,13 @@ constexpr std::string_view kSystemObjects[] = {"libc.so",  "libm.so",    "libstd
                                                "ld-linux", "linux-vdso", "libboost_"};
 constexpr std::string_view kSystemFunctions[] = {"std::", "__", "fmt::", "boost::", "operator"};
 /// Functions that many callers fail in, each for a reason of its own.
-constexpr std::string_view kHelperFunctions[] = {"orrery::AssertionFailed",  "orrery::Result::",
-                                                 "orrery::Status::",         "orrery::Fiber::",
-                                                 "orrery::Scheduler::",      "orrery::WaitQueue::",
-                                                 "orrery::Cancelled::",      "orrery::Condition::",
-                                                 "orrery::sim::ReportCrash", "orrery::sim::NoteTermination",
-                                                 "orrery::sim::Watchdog"};
+constexpr std::string_view kHelperFunctions[] = {
+    "orrery::AssertionFailed", "orrery::Result::",    "orrery::Status::",         "orrery::Fiber::",
+    "orrery::Scheduler::",     "orrery::WaitQueue::", "orrery::Cancelled::",      "orrery::FunctionRef::",
+    "orrery::Callback::",      "orrery::Condition::", "orrery::sim::ReportCrash", "orrery::sim::NoteTermination",
+    "orrery::sim::Watchdog"};
+constexpr std::string_view kReportingFiles[] = {
+    "call_stack.cc:", "crash_report.cc:", "watchdog.cc:", "os_interposer.cc:", "hooks.cc:"};
 
 bool BeginsWithAny(std::string_view text, std::span<const std::string_view> beginnings) {
   return std::ranges::any_of(beginnings, [text](std::string_view beginning) { return text.starts_with(beginning); });
@@ -45,6 +46,7 @@ std::vector<StackFrame> FramesAt(backtrace_state* state, uintptr_t address) {
     if (function != nullptr) frame.function = PlainFunctionName(function);
     if (file == nullptr) return 0;
     frame.source = fmt::format("{}:{}", WithoutFolders(file), line);
+    if (frame.function == "operator") frame.function = fmt::format("a lambda of {}", WithoutFolders(file));
     if (std::string_view(file).find("/include/c++/") != std::string_view::npos) frame.owner = Owner::kSystem;
     return 0;
   };
@@ -131,8 +133,9 @@ std::string PlainTypeName(const std::type_info& type) {
 std::vector<StackFrame> TellingFrames(std::span<const StackFrame> frames, bool of_module) {
   const auto may_begin = [of_module](const StackFrame& frame) {
     if (of_module) return !frame.function.starts_with("orrery::");  // Such as Result, from an installed header.
-    // The functions of the C library that the simulator replaces have no scope.
-    return frame.function.find("::") != std::string::npos && !BeginsWithAny(frame.function, kHelperFunctions);
+    if (BeginsWithAny(frame.function, kHelperFunctions) || BeginsWithAny(frame.source, kReportingFiles)) return false;
+    // Without its source, a function that the simulator replaces in the C library is known by its lack of a scope.
+    return frame.function.find("::") != std::string::npos || frame.source.find(':') != std::string::npos;
   };
   std::vector<StackFrame> telling;
   for (const StackFrame& frame : frames) {

@@ -23,7 +23,11 @@ TEST_CASE("TellingFrames: they begin with the code that failed, and not with the
                                {"orrery::AssertionFailed", "", kProgram},      {"orrery::Result::value", "", kLibrary},
                                {"shop::Sell", "sell.cc:3", kLibrary},          {"orrery::Fiber::Main", "", kProgram}};
   CHECK(FramesText(TellingFrames(frames, true)) == "\n  at shop::Sell (sell.cc:3)");
-  CHECK(TellingFrames(frames, false).size() == 2);
+  const StackFrame of_store[] = {{"rand", "orrery-sim", kProgram},
+                                 {"Guard", "os_interposer.cc:7", kProgram},
+                                 {"Draw", "peer.cc:3", kProgram},
+                                 {"orrery::Fiber::Main", "fiber.cc:9", kProgram}};
+  CHECK(FramesText(TellingFrames(of_store, false)) == "\n  at Draw (peer.cc:3)\n  at orrery::Fiber::Main (fiber.cc:9)");
 }
 
 }  // namespace
