@@ -15,10 +15,11 @@ namespace {
 
 /// Three stores and a client, founded.
 struct WatchedCluster {
-  explicit WatchedCluster(uint64_t seed, const StoreOptions& store_options = DrawStoreOptions(Random(1), false))
+  explicit WatchedCluster(uint64_t seed, const StoreOptions& store_options = DrawStoreOptions(Random(1), false),
+                          uint32_t spares = 0)
       : world({.choices = {.seed = seed}}),
         options(store_options),
-        cluster(world, ClusterShape{.stores = 3, .clients = 1, .options = options}) {
+        cluster(world, ClusterShape{.stores = 3, .spares = spares, .clients = 1, .options = options}) {
     cluster.Initialise();
     const auto ready = [&] { return cluster.initialised() && cluster.oracle().leader().valid(); };
     REQUIRE(world.RunUntil(ready, seconds(60)) == sim::RunOutcome::kConditionMet);
@@ -109,6 +110,20 @@ TEST_CASE("TroubleLog: a filter is a fault of a link only once it has dropped a 
   run.Run(seconds(2));
   CHECK(troubles.LongestCalm(seconds(1)) <= Duration(0));
   run.world.HealNetwork();
+}
+
+TEST_CASE("TroubleLog: a store that no region needs is no trouble while paused, but drops input when it resumes") {
+  WatchedCluster run(21, DrawStoreOptions(Random(1), false), 1);
+  const TroubleLog& troubles = run.cluster.invariants().Get<TroubleLog>();
+  const NodeId spare = NodeIdOf(run.cluster.stores().back());
+  run.world.Pause(spare);
+  run.Run(seconds(10));
+  CHECK(troubles.LongestCalm(seconds(1)) == seconds(1));
+  run.world.Resume(spare);
+  run.Run(milliseconds(200));
+  CHECK(troubles.LongestCalm(milliseconds(1)) == Duration(0));
+  run.Run(seconds(2));
+  CHECK(troubles.LongestCalm(seconds(1)) == seconds(1));
 }
 
 TEST_CASE("Snapshot: under steady writes a store that needs one comes to follow, though sending it outlasts the log") {

@@ -14,6 +14,8 @@ constexpr Duration kBetweenLooks = milliseconds(100);
 constexpr Duration kBusyMax = milliseconds(100);
 /// What a store takes to end once limits.stop_patience_ms has passed. It refuses connections from the start.
 constexpr Duration kEndsWithin = seconds(1);
+/// After a pause, a store closes connections whose input may have waited (StallWatch), for less time than this.
+constexpr Duration kDropsInputWithin = seconds(1);
 /// Stores notice a broken link within three seconds. The rest is for requests and clients that have backed off.
 constexpr Duration kBypassWithin = seconds(8);
 
@@ -50,6 +52,10 @@ void TroubleLog::OnGracefulStop() {
 
 void TroubleLog::AfterEvent() {
   const Duration now = world_.Now();
+  // Even a store that no region needs closes the connections of clients that come to it.
+  if (std::erase_if(paused_, [this](NodeId node) { return !world_.IsPaused(node); }) > 0) {
+    closing_until_ = std::max(closing_until_, now + kDropsInputWithin);
+  }
   if (now < next_look_ || !cluster_.initialised()) return;
   next_look_ = now + kBetweenLooks;
   // Each of the three remembers something for its next look, so all must be asked.
@@ -75,6 +81,7 @@ bool TroubleLog::IsAnyStoreInTrouble() {
   bool is_any = false;
   for (const StoreId store : cluster_.stores()) {
     const NodeId node = NodeIdOf(store);
+    if (world_.IsPaused(node)) paused_.insert(node);
     const uint64_t boot = world_.BootCount(node);
     const bool has_restarted = std::exchange(boots_.try_emplace(store, boot).first->second, boot) != boot;
     if (!has_restarted && !Ails(store)) continue;

@@ -47,6 +47,7 @@ class TroubleLog final : public Invariant {
   Duration closing_until_{};           ///< Until then, a fault that hinders no retry may close connections.
   std::set<Duration> resets_;          ///< When the steps of delayed_duplicates reset a store's client connections.
   std::map<StoreId, uint64_t> boots_;  ///< At the last look.
+  std::set<NodeId> paused_;            ///< Stores that a look has found paused, until they resume.
   /// Broken links that every other running store could relay, and since when.
   std::map<std::pair<NodeId, NodeId>, Duration> bypassable_since_;
   bool has_redis_clients_ = false;
