@@ -25,10 +25,13 @@ std::string Tail(const std::string& text) {
   return text.substr(line == std::string::npos || line + 1 == text.size() ? text.size() - kTailBytes : line + 1);
 }
 
-/// `last_words` are those of a crash.
-bool RanOutOfMemory(const WorkerResult& worker, const std::string& last_words) {
-  const bool refused = last_words.find("std::bad_alloc") != std::string::npos;
-  return worker.memory_limit || (refused && (worker.signal != 0 || worker.exit_code != 0));
+bool RanOutOfMemory(const WorkerResult& worker, const Result<SeedResult>& reported) {
+  if (worker.memory_limit) return true;
+  // Standard error also has whatever a module prints, so the words of a report come first.
+  const bool has_words = reported.ok() && !reported->words.empty();
+  if (has_words && !reported->fingerprint.empty()) return false;  // The run came to its end.
+  const bool refused = (has_words ? reported->words : worker.errors).find("std::bad_alloc") != std::string::npos;
+  return refused && (worker.signal != 0 || worker.exit_code != 0);
 }
 
 struct Ending {
@@ -104,11 +107,7 @@ std::string_view LastLine(std::string_view output) {
 SeedResult Classify(const std::string& scenario, uint64_t seed, const WorkerResult& worker,
                     const WorkerLimits& limits) {
   Result<SeedResult> reported = ParseRunReport(LastLine(worker.output));
-  // Standard error also has whatever a module prints.
-  const bool has_words = reported.ok() && !reported->words.empty();
-  const bool out_of_memory = RanOutOfMemory(worker, !has_words                      ? worker.errors
-                                                    : reported->fingerprint.empty() ? reported->words
-                                                                                    : "");
+  const bool out_of_memory = RanOutOfMemory(worker, reported);
   const bool usable = reported.ok() && worker.signal == 0 && !out_of_memory && reported->seed == seed &&
                       reported->exit_code == worker.exit_code;
   SeedResult result;

@@ -44,7 +44,7 @@ CallStack& LastThrowOfModule();
 /// The name of a function without its result, parameters and template arguments, which a rebuild may change.
 /// A lambda has the name of the function around it. `symbol` may be mangled. Pure.
 std::string PlainFunctionName(const char* symbol);
-/// The same for a type.
+/// The name of a type without its template arguments. Pure.
 std::string PlainTypeName(const std::type_info& type);
 
 /// The frames that tell a reader what happened: a module's own, or else the program's and its libraries'. It leaves out

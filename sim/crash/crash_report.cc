@@ -33,7 +33,7 @@ enum class ReportStage : uint8_t { kNotBegun, kUnwinding, kWriting };
 struct CrashState {
   LastWords last_words;
   Crash crash;         ///< As far as an assertion or an exception has described it before its abort().
-  std::string detail;  ///< Likewise.
+  std::string detail;  ///< The sentence for people that goes with `crash.event`.
   volatile ReportStage stage = ReportStage::kNotBegun;
   sigjmp_buf unwound = {};
   CallStack stack;

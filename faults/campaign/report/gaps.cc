@@ -42,13 +42,12 @@ void AddSeedGaps(const CampaignSummary& summary, Gaps& gaps) {
     if (totals.has_tested_nothing()) idle.push_back(scenario);
   }
   if (!idle.empty()) {
-    gaps.push_back(fmt::format(
+    const char* const why =
         summary.setup.command.empty()
-            ? fmt::runtime("No seed of {} did work under faults: either no operation on the cluster succeeded, or the "
-                           "run ended before its first fault.")
-            : fmt::runtime("No seed of {} did work under faults: either your program never used the addresses in "
-                           "ORRERY_REDIS, REDIS_URL or ORRERY_PD, or it ended before the first fault."),
-        fmt::join(idle, ", ")));
+            ? "no operation on the cluster succeeded, or the run ended before its first fault"
+            : "your program never used the addresses in ORRERY_REDIS, REDIS_URL or ORRERY_PD, or it ended before the "
+              "first fault";
+    gaps.push_back(fmt::format("No seed of {} did work under faults: either {}.", fmt::join(idle, ", "), why));
   }
   uint64_t without_result = 0;
   for (const auto& [scenario, totals] : summary.scenarios) without_result += totals.without_result;
