@@ -152,6 +152,29 @@ class OtherClusters(RecoverCase):
         self.assertEqual(self.pairs(), PAIRS)
         self.assertEqual(cluster.redis(3, ["GET greeting", "SET greeting again"]), ["hello", "OK"])
 
+    def test_a_survivor_that_never_registered_is_prepared_for_the_clusters_version(self):
+        def format_of(store):
+            return int.from_bytes((cluster.data(store) / "IDENT").read_bytes()[4:8], "little")
+
+        cluster = self.found()
+        self.load()
+        self.settle()
+        cluster.kill_all()
+        shutil.rmtree(cluster.data(2))
+        cluster.log(2).unlink()
+        cluster.start(2, "--new")
+        self.until("the empty store runs", lambda: "store 2 serves" in cluster.log(2).read_text())
+        cluster.kill_all()
+        self.assertLess(format_of(2), format_of(1))
+
+        self.rename_cluster(self.plan("--lost", 3, *self.survey(1, 2)))
+        for store in (1, 2):
+            self.command("recover", "apply", "recovery.plan", f"store-{store}")
+        self.assertEqual(format_of(2), format_of(1))
+        for store in (1, 2):
+            cluster.start(store)
+        self.assertEqual(self.pairs(), PAIRS)
+
     def test_a_cluster_without_a_placement_driver(self):
         cluster = self.cluster = self.define(4, **WITHOUT_PD)
         for store in cluster.stores:

@@ -103,6 +103,11 @@ Result<Applied> ApplyPlan(Runtime& runtime, const EngineOptions& engine, const P
   ORRERY_ASSIGN_OR_RETURN(const StoreIdent ident, ReadIdent(runtime));
   ORRERY_ASSIGN_OR_RETURN(const Survivor* survivor, FindSurvivor(plan, ident));
   ORRERY_ASSIGN_OR_RETURN(const PdRows pd_rows, FinalPdRows(plan));
+  // A survivor that had never registered is not prepared for the cluster's version, but may get a replica now.
+  ORRERY_ASSIGN_OR_RETURN(const PdState pd, PdStateOf(pd_rows));
+  StoreIdent prepared = ident;
+  prepared.format = std::max(ident.format, pd.version());
+  ORRERY_RETURN_IF_ERROR(CheckStoreFormat(prepared.format, kStoreFormatMax));
   // A process that was killed may have left an identity that a power loss would take back.
   ORRERY_RETURN_IF_ERROR(OnDisk(runtime, [](Disk& disk) { return disk.SyncDirectory("."); }));
   if (ident.cluster == ToString(plan.new_cluster)) return Applied::kBefore;
@@ -121,7 +126,7 @@ Result<Applied> ApplyPlan(Runtime& runtime, const EngineOptions& engine, const P
     ORRERY_RETURN_IF_ERROR(WriteDrivers(runtime, plan.pd));
   }
   ORRERY_RETURN_IF_ERROR(directory.committer().Commit(WriteBatch(), Durability::kSync));
-  ORRERY_RETURN_IF_ERROR(WriteClusterId(runtime, ident, ToString(plan.new_cluster)));
+  ORRERY_RETURN_IF_ERROR(WriteClusterId(runtime, prepared, ToString(plan.new_cluster)));
   return resumes ? Applied::kResumed : Applied::kNow;
 }
 

@@ -183,6 +183,17 @@ TEST_CASE("Plan: the placement driver's limits rise above all that is stored, an
   CHECK(state.stores().at(StoreId(3)).state == StoreState::kTombstone);
 }
 
+TEST_CASE("Plan: without the placement driver's rows, the cluster has the lowest version of the stores with replicas") {
+  PlanFixture fixture;
+  fixture.Add(1, RegionOn(10, 4, "", "", {1, 3, 4}));
+  fixture.On(1).format = 4;
+  const auto version = [&] { return PdStateOf(fixture.Make().value().pd.rows).value().version(); };
+  CHECK(version() == 4);
+  fixture.Add(2, RegionOn(10, 4, "", "", {2, 3, 4}));
+  fixture.On(2).format = 3;
+  CHECK(version() == 3);
+}
+
 TEST_CASE("Plan: no revision of etcd's API comes again, and watches from a lost one are cancelled") {
   const auto head_after = [](uint32_t cluster_version, int64_t stored) -> std::optional<EtcdHead> {
     PlanFixture fixture;

@@ -60,7 +60,9 @@ void PutCluster(std::span<const Survey> surveys, const Census& census, const PdS
     }
     facts.replicas = std::ranges::max_element(counts, {}, [](const auto& count) { return count.second; })->first;
     facts.cluster = plan.old_cluster;
-    const uint32_t version = std::ranges::min(surveys, {}, &Survey::format).format;
+    // A directory without replicas may be newer than the last upgrade, and never have been prepared.
+    const auto rank = [](const Survey& survey) { return std::pair(survey.replicas.empty(), survey.format); };
+    const uint32_t version = std::ranges::min(surveys, {}, rank).format;
     if (version > kFirstClusterVersion) PutRecord(ClusterVersion{version}, plan.pd.rows);
   }
   if (facts.founding.empty()) facts.founding.push_back({.id = kFirstRawRegion});
