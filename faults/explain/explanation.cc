@@ -68,7 +68,10 @@ class Explainer {
     text_ = fmt::format("{}: {}\n", timeline_.title, timeline_.outcome);
     if (timeline_.violation) AddViolation();
     text_ += timeline_.waits;
-    if (timeline_.violation && options_.asked.empty()) AddSyncedLosses();
+    if (timeline_.violation && options_.asked.empty()) {
+      AddSyncedLosses();
+      AddWipedDisks();
+    }
     AddAnomalies();
     if (!timeline_.settings.empty()) text_ += fmt::format("\n{}\n", fmt::join(timeline_.settings, "\n"));
     if (timeline_.violation || !options_.asked.empty()) {
@@ -129,6 +132,19 @@ class Explainer {
     text_ +=
         fmt::format("\nBefore that, a power loss took data that had been synced{}:\n", first > 0 ? ", last this" : "");
     for (size_t i = first; i < losses.size(); ++i) AddEvent(losses[i]);
+  }
+
+  /// A store that has lost its disk may still lack something long afterwards, when the excerpt no longer shows the
+  /// loss.
+  void AddWipedDisks() {
+    std::map<std::string, size_t> last_by_lane;
+    for (size_t i = 0; i < timeline_.violation.value_or(0); ++i) {
+      const TimelineEvent& event = timeline_.events[i];
+      if (event.text == "wipe the disk" && subject_.lanes.contains(event.lane)) last_by_lane[event.lane] = i;
+    }
+    if (!last_by_lane.empty())
+      text_ += "\nBefore that, a store that the witness names began again with an empty disk:\n";
+    for (const auto& [lane, index] : last_by_lane) AddEvent(index);
   }
 
   void AddAnomalies() {

@@ -151,6 +151,15 @@ TEST_CASE("Explain: a lost file is no cause if the witness is about another one"
   }
 }
 
+TEST_CASE("Explain: a wiped disk is pointed out if the witness names its store") {
+  for (const std::string store : {"1", "2"}) {
+    Timeline timeline{.words = "store " + store + ": prepared-version is 1"};
+    timeline.events = ParseTrace("1.0 7 node1 fault wipe the disk\n2.0 50 invariant violation x\n");
+    MarkWitness(timeline, 0);
+    CHECK(Shows(Explain(timeline, {}), "began again with an empty disk") == (store == "1"));
+  }
+}
+
 TEST_CASE("MarkWitness: a wrong final read is dated by its reply") {
   Timeline timeline{.words = "bank: T1 by bank0/final (start_ts 2000000000000)"};
   timeline.events = ParseTrace(
