@@ -282,11 +282,11 @@ def blind(lab):
     check("a canary that lives is red", code == 14 and "RED: canary canary seed 1 was not caught: exit 0 ok" in text, text)
     (lab.scenarios / "canary.toml").write_text(SCENARIOS["canary"])
     ledger = lab.folder / "blind-nights"
-    code, text = lab.run("--scenarios", "tiny", "--seeds", 16, "--ledger", ledger, "--label", "one", "--canary-seeds", 0)
+    code, text = lab.run("--scenarios", "tiny", "--seeds", 32, "--ledger", ledger, "--label", "one", "--canary-seeds", 0)
     check("a ledger is begun", code == 0 and (ledger / "ledger.json").exists(), text)
     tiny = (lab.scenarios / "tiny.toml").read_text()
     (lab.scenarios / "tiny.toml").write_text(tiny.split("[[fault]]")[0])
-    code, text = lab.run("--scenarios", "tiny", "--seeds", 16, "--ledger", ledger, "--label", "two", "--canary-seeds", 0)
+    code, text = lab.run("--scenarios", "tiny", "--seeds", 32, "--ledger", ledger, "--label", "two", "--canary-seeds", 0)
     check("a fault that does not happen any more is red", code == 14 and "RED: plan kill was not seen" in text, text)
     (ledger / "ledger.json").write_text((ledger / "ledger.json").read_text()[:100])
     code, text = lab.run("--scenarios", "tiny", "--seeds", 1, "--ledger", ledger)

@@ -1,6 +1,7 @@
 #include "faults/campaign/history/ledger.h"
 
 #include <algorithm>
+#include <cmath>
 #include <nlohmann/json.hpp>
 
 #include "faults/scenario/fault_kind.h"
@@ -33,6 +34,12 @@ bool SeenIn(const SightingsByScenario& night, const std::string& name) {
   return false;
 }
 
+/// The logarithm of the number of ways to choose `some` of `all`.
+double LogOfChoices(double all, double some) {
+  int sign = 0;
+  return lgamma_r(all + 1, &sign) - lgamma_r(some + 1, &sign) - lgamma_r(all - some + 1, &sign);
+}
+
 /// A number of seeds or hits. Throws json::exception for anything else.
 uint64_t CountIn(const json& value) {
   if (!value.is_number_unsigned()) throw json::type_error::create(302, "must be a number, 0 or above", &value);
@@ -56,6 +63,17 @@ Ledger FromJson(const json& root) {
   Ledger ledger;
   for (const auto& [name, scenario] : root.at("scenarios").items()) {
     ledger.scenarios[name] = ScenarioFromJson(scenario);
+  }
+  const json seeds_since = root.value("seeds_since", json::object());  // Release 0.4.0 does not write it.
+  for (const auto& [name, names] : seeds_since.items()) {
+    for (const auto& [what, count] : names.items()) {
+      ScenarioSightings& scenario = ledger.scenarios[name];
+      const auto sightings = scenario.seen.find(what);
+      if (sightings == scenario.seen.end() || CountIn(count) > scenario.seeds - sightings->second.seeds) {
+        throw json::out_of_range::create(401, what + " has an impossible count of seeds since it was seen", &count);
+      }
+      sightings->second.seeds_since = CountIn(count);
+    }
   }
   for (const json& night : root.at("nights")) {
     Night& mine = ledger.nights.emplace_back(
@@ -83,18 +101,32 @@ void AddSightings(SightingsByScenario& sightings, const SeedResult& result) {
 }
 
 std::vector<Silence> Ledger::Silent(const SightingsByScenario& night, const std::set<std::string>& existing) const {
-  std::map<std::string, double> expected;
-  for (const auto& [name, now] : night) {
-    const auto earlier = scenarios.find(name);
-    if (earlier == scenarios.end() || earlier->second.seeds == 0) continue;
-    for (const auto& [what, sightings] : earlier->second.seen) {
-      const double rate = static_cast<double>(sightings.seeds) / static_cast<double>(earlier->second.seeds);
-      expected[what] += rate * static_cast<double>(now.seeds);
+  struct Absence {
+    double expected = 0;
+    double log_chance = 0;
+    bool could_be_seen = false;  ///< The night has run a scenario that reaches it.
+  };
+  std::map<std::string, Absence> absences;
+  for (const auto& [name, earlier] : scenarios) {
+    const uint64_t tonight = night.contains(name) ? night.at(name).seeds : 0;
+    for (const auto& [what, sightings] : earlier.seen) {
+      const auto hit = static_cast<double>(sightings.seeds);
+      const auto before = static_cast<double>(earlier.seeds - sightings.seeds_since);
+      const auto since = static_cast<double>(sightings.seeds_since + tonight);
+      if (hit == 0 || !existing.contains(what)) continue;
+      Absence& absence = absences[what];
+      absence.expected += hit / before * since;
+      // Fisher's exact test: at one rate for all seeds, each choice of the seeds that hit it is equally likely.
+      absence.log_chance += LogOfChoices(before, hit) - LogOfChoices(before + since, hit);
+      absence.could_be_seen |= tonight > 0;
     }
   }
+  std::erase_if(absences,
+                [](const auto& each) { return !each.second.could_be_seen || each.second.expected < kExpectedMin; });
   std::vector<Silence> silent;
-  for (const auto& [what, times] : expected) {
-    if (times >= kExpectedMin && existing.contains(what) && !SeenIn(night, what)) silent.push_back({what, times});
+  for (const auto& [what, absence] : absences) {
+    const bool is_unlikely = absence.log_chance <= std::log(kFalseAlarmRate / static_cast<double>(absences.size()));
+    if (is_unlikely && !SeenIn(night, what)) silent.push_back({what, absence.expected});
   }
   return silent;
 }
@@ -110,6 +142,10 @@ void Ledger::Add(const SightingsByScenario& night, const Night& failures, const 
   }
   for (auto& [name, scenario] : scenarios) {
     std::erase_if(scenario.seen, [&](const auto& entry) { return !existing.contains(entry.first); });
+    const uint64_t tonight = night.contains(name) ? night.at(name).seeds : 0;
+    for (auto& [what, sightings] : scenario.seen) {
+      sightings.seeds_since = SeenIn(night, what) ? 0 : sightings.seeds_since + tonight;
+    }
   }
   const auto same = std::find_if(nights.begin(), nights.end(), [&](const Night& one) {
     return one.label == failures.label && one.run == failures.run;
@@ -127,7 +163,10 @@ std::string Ledger::ToJson() const {
   json root = {{"version", kVersion}, {"scenarios", json::object()}, {"nights", json::array()}};
   for (const auto& [name, scenario] : scenarios) {
     json seen = json::object();
-    for (const auto& [what, sightings] : scenario.seen) seen[what] = {sightings.hits, sightings.seeds};
+    for (const auto& [what, sightings] : scenario.seen) {
+      seen[what] = {sightings.hits, sightings.seeds};
+      if (sightings.seeds_since > 0) root["seeds_since"][name][what] = sightings.seeds_since;
+    }
     root["scenarios"][name] = {{"seeds", scenario.seeds}, {"seen", std::move(seen)}};
   }
   for (const Night& night : nights) {

@@ -16,6 +16,8 @@ namespace orrery::faults {
 struct Sightings {
   uint64_t hits = 0;
   uint64_t seeds = 0;  ///< In how many of them at least once.
+  /// In a ledger: how many of the scenario's seeds have run since the last night that saw it in any scenario.
+  uint64_t seeds_since = 0;
 };
 
 /// What the seeds of one scenario have seen: by "probe NAME", "fault NAME" (what happened), "plan NAME" (what the plan
@@ -48,13 +50,16 @@ struct Silence {
 /// longer bites, a rare path that no workload reaches.
 struct Ledger {
   static constexpr double kExpectedMin = 5;
+  /// How often a night may have a silence by chance, among all of its names together.
+  static constexpr double kFalseAlarmRate = 1.0 / 150;
   static constexpr size_t kNightsMax = 400;
 
   SightingsByScenario scenarios;
   std::vector<Night> nights;  ///< The oldest first.
 
-  /// Names that were expected at least kExpectedMin times in as many seeds of the same scenarios as `night` had, and
-  /// not seen once. Names outside of `existing` have left the sources and are no silence.
+  /// Names that `night` has not seen, that were expected at least kExpectedMin times since the last night that saw
+  /// them, and whose absence chance does not explain. Names outside of `existing` have left the sources and are no
+  /// silence.
   std::vector<Silence> Silent(const SightingsByScenario& night, const std::set<std::string>& existing) const;
   /// Adds a night, or to the night of the same label and run. Names outside of `existing` are forgotten.
   void Add(const SightingsByScenario& night, const Night& failures, const std::set<std::string>& existing);

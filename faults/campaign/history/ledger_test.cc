@@ -6,6 +6,7 @@
 #include <filesystem>
 
 #include "faults/campaign/history/ledger_file.h"
+#include "runtime/base/random.h"
 
 namespace orrery::faults {
 namespace {
@@ -26,13 +27,54 @@ const std::set<std::string> kNames = {"probe p", "probe q"};
 
 TEST_CASE("Ledger: what was expected five times and not seen is a silence, four times is not") {
   Ledger ledger;
-  ledger.Add(Seen("s", 100, 10), {.label = "1"}, kNames);
-  const auto silent = ledger.Silent(Seen("s", 50, 0), kNames);
+  ledger.Add(Seen("s", 100, 100), {.label = "1"}, kNames);
+  SightingsByScenario night = Seen("s", 5, 0);
+  const auto silent = ledger.Silent(night, kNames);
   REQUIRE(silent.size() == 1);
   CHECK(silent[0].name == "probe p");
   CHECK(silent[0].expected == doctest::Approx(5));
-  CHECK(ledger.Silent(Seen("s", 49, 0), kNames).empty());
+  CHECK(ledger.Silent(Seen("s", 4, 0), kNames).empty());
   CHECK(ledger.Silent(Seen("s", 50, 1), kNames).empty());
+}
+
+TEST_CASE("Ledger: a silence adds up over nights that are each too short to show it, until it is seen again") {
+  Ledger ledger;
+  ledger.Add(Seen("s", 1000, 100), {.label = "0"}, kNames);
+  for (const char* const label : {"1", "2", "3"}) {
+    CHECK(ledger.Silent(Seen("s", 15, 0), kNames).empty());
+    ledger.Add(Seen("s", 15, 0), {.label = label}, kNames);
+    ledger = ParseLedger(ledger.ToJson(), "ledger.json").value();
+  }
+  CHECK(ledger.Silent(Seen("s", 15, 0), kNames).size() == 1);
+  CHECK(ledger.Silent(Seen("t", 15, 0), kNames).empty());
+  ledger.Add(Seen("t", 1, 1), {.label = "4"}, kNames);
+  CHECK(ledger.Silent(Seen("s", 15, 0), kNames).empty());
+}
+
+TEST_CASE("Ledger: probes that keep their rates seldom make a night red, however many and however short the history") {
+  std::set<std::string> names;
+  for (int probe = 0; probe < 300; ++probe) names.insert("probe " + std::to_string(probe));
+  Random random(1);
+  const auto draw_night = [&](uint64_t seeds) {
+    ScenarioSightings sightings{.seeds = seeds, .seen = {}};
+    for (uint64_t rarity = 1; const std::string& name : names) {
+      for (uint64_t seed = 0; seed < seeds; ++seed) {
+        if (random.Below(rarity) == 0) sightings.seen[name].hits = ++sightings.seen[name].seeds;
+      }
+      rarity = rarity % 60 + 1;
+    }
+    return SightingsByScenario{{"s", sightings}};
+  };
+  int red_nights = 0;
+  for (int history = 0; history < 10; ++history) {
+    Ledger ledger;
+    for (const uint64_t seeds : {4, 20, 100, 100, 100, 100}) {
+      const SightingsByScenario night = draw_night(seeds);
+      red_nights += ledger.Silent(night, names).empty() ? 0 : 1;
+      ledger.Add(night, {}, names);
+    }
+  }
+  CHECK(red_nights <= 1);
 }
 
 TEST_CASE("Ledger: rates are of seeds, so that one seed with many hits raises no expectation") {
