@@ -149,7 +149,11 @@ class Shards(Case):
             self.write(f"mac/{name}", TINY)
         for name in ("._a.toml", "README.md", "notes.txt"):
             self.write(f"mac/{name}", "no scenario")
+        for name in ("mac/deep/er/e.toml", "mac/.git/f.toml", "elsewhere/g.toml"):
+            self.write(name, TINY)
+        (self.folder / "mac/linked").symlink_to("../elsewhere")
         self.sim("campaign --scenarios-dir mac --canary-seeds 0 --seeds 1 --out out")
+        self.assertEqual(re.findall(r'"(.*)" is a folder', self.read("out/report.txt")), ["deep", "linked"])
         self.assertEqual(tuple(re.findall(r'"(.*)" looks like a scenario', self.read("out/report.txt"))), strays)
 
     def test_seeds_are_fresh_unless_only_their_number_is_given(self):
@@ -328,14 +332,14 @@ class Nights(Case):
 
     def test_a_fault_that_was_removed_on_purpose_can_be_retired(self):
         self.write("s/tiny.toml", TINY + FAULT.format("pause"))
-        self.campaign("--scenarios tiny --seeds 8 --first-seed 1 --history history --new-history")
+        self.campaign("--scenarios tiny --seeds 32 --first-seed 1 --history history --new-history")
         self.write("s/tiny.toml", TINY)
-        self.shards("night", 1, "--scenarios tiny --seeds 12 --first-seed 1 --history history")
+        self.shards("night", 1, "--scenarios tiny --seeds 32 --first-seed 1 --history history")
         text = self.sim("merge night --history history", HARNESS)
         self.assertIn("RED: plan pause was not seen", text)
         self.assertIn("RED: plan pause was not seen", self.sim("merge night --history history", HARNESS))
         self.write("known.toml", '[[retired]]\nreason = "no more pauses"\n' + re.search(r"names = .*", text)[0])
-        self.campaign("--scenarios tiny --seeds 12 --first-seed 1 --history history --known-failures known.toml")
+        self.campaign("--scenarios tiny --seeds 32 --first-seed 1 --history history --known-failures known.toml")
         self.assertNotIn("plan pause", self.load("history/ledger.json")["scenarios"]["tiny"]["seen"])
 
 
