@@ -29,7 +29,7 @@ Result<RecordedFailure> FindRecordedFailure(const std::string& history_folder, c
     return Status(StatusCode::kInvalidArgument, id + " comes from a ledger, which keeps no runs");
   }
   const FailureExample& best = failure->examples.front();
-  if (best.form == ExampleForm::kServed || failure->exit_code == static_cast<int>(sim::ExitCode::kNondeterminism)) {
+  if (!failure->needs_one_run()) {
     return Status(StatusCode::kInvalidArgument,
                   fmt::format("{} needs your program or two runs. The history has this command for it: {}", id,
                               EscapeLine(best.command)));

@@ -11,6 +11,7 @@
 #include "faults/run/count_text.h"
 #include "faults/run/signature.h"
 #include "runtime/base/random.h"
+#include "sim/exit_codes.h"
 
 namespace orrery::faults {
 namespace {
@@ -83,6 +84,8 @@ class FailureTracker {
       failure_.evidence = fmt::format("Nothing failed and {}, but the run is incomplete.", grounds);
     } else if (!ReplaysPass(run)) {
       failure_.evidence = fmt::format("Nothing failed and {}, but its replays did not finish.", grounds);
+    } else if (expected < kExpectedUntilGone && !HasReplayed(run)) {
+      failure_.evidence = fmt::format("Nothing failed and {}, but none of its examples could be replayed.", grounds);
     } else {
       failure_.evidence = fmt::format("Nothing failed, and {}.", grounds);
       // Whole capsules are large, and the seed gives the same run on the recorded build.
@@ -119,6 +122,13 @@ class FailureTracker {
     });
   }
 
+  /// Requires: ReplaysPass(run). True also for a failure without examples.
+  bool HasReplayed(const RunRecord& run) const {
+    return failure_.examples.empty() || std::ranges::any_of(failure_.examples, [&](const FailureExample& example) {
+             return run.ReplayOf(failure_.signature, example.name)->outcome == ReplayOutcome::kPassed;
+           });
+  }
+
   const std::vector<RunRecord>& runs_;
   TrackedFailure failure_;
   std::map<std::string, uint64_t> failed_;  ///< Fresh seeds by scenario, from the run at `counted_from_` on.
@@ -145,6 +155,11 @@ std::string FailureId(std::string_view signature) {
 
 std::optional<FailureState> TrackedFailure::previous_state() const {
   return states.size() < 2 ? inherited_state : std::optional(states[states.size() - 2]);
+}
+
+bool TrackedFailure::needs_one_run() const {
+  const bool is_served = !examples.empty() && examples.front().form == ExampleForm::kServed;
+  return !is_served && exit_code != static_cast<int>(sim::ExitCode::kNondeterminism);
 }
 
 std::string_view TrackedFailure::novelty() const {

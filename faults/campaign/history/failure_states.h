@@ -42,6 +42,8 @@ struct TrackedFailure {
   std::optional<FailureState> previous_state() const;
   /// "new", "known" (it was open or quiet before the latest run) or "regressed" (it was gone).
   std::string_view novelty() const;
+  /// Whether one run of orrery-sim shows it. Nondeterminism needs two, and a served seed needs the user's program.
+  bool needs_one_run() const;
 };
 
 /// Every failure of `runs`, which begin with the oldest. Open ones come first and gone ones last; among equals, the one

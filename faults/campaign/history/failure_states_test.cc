@@ -39,12 +39,30 @@ FailureExample ExampleNamed(const std::string& name, ExampleForm form = ExampleF
   return {.name = name, .form = form};
 }
 
+TEST_CASE("TrackedFailure: one run shows neither nondeterminism nor a failure of the user's program") {
+  const auto needs_one_run = [](ExampleForm form, int exit_code) {
+    RunRecord run = RunWith(10, 1, {ExampleNamed("e", form)});
+    run.failures["f"].exit_code = exit_code;
+    return TrackFailures({run}).at(0).needs_one_run();
+  };
+  CHECK(needs_one_run(ExampleForm::kSeed, 10));
+  CHECK_FALSE(needs_one_run(ExampleForm::kSeed, 13));
+  CHECK_FALSE(needs_one_run(ExampleForm::kServed, 10));
+}
+
 TEST_CASE("States: a failure is gone once fresh seeds should have shown it five times, and can return") {
   CHECK(StatesOf({RunWith(3, 1), RunWith(14)}) == "oq");
   CHECK(StatesOf({RunWith(3, 1), RunWith(14), RunWith(1), RunWith(0), RunWith(3, 1), RunWith(14)}) == "oqggoq");
   CHECK(TrackFailures({RunWith(3, 1)}).at(0).novelty() == "new");
   CHECK(TrackFailures({RunWith(3, 1), RunWith(1), RunWith(3, 1)}).at(0).novelty() == "known");
   CHECK(TrackFailures({RunWith(3, 1), RunWith(15), RunWith(3, 1)}).at(0).novelty() == "regressed");
+}
+
+TEST_CASE("States: a commit does not end a failure that could not be replayed, but enough fresh seeds do") {
+  const RunRecord found = RunWith(3, 1, {ExampleNamed("e")});
+  CHECK(StatesOf({found, WithFix(Replaying(RunWith(0), ReplayOutcome::kImpossible)),
+                  Replaying(RunWith(0), ReplayOutcome::kPassed)}) == "oqg");
+  CHECK(StatesOf({found, Replaying(RunWith(15), ReplayOutcome::kImpossible)}) == "og");
 }
 
 TEST_CASE("States: only seeds of the scenarios in which it failed are evidence") {

@@ -195,7 +195,7 @@ std::string FailureDetails(const CampaignHistory& history, const std::vector<Com
   if (failure.examples.empty()) return html + HtmlList({}, "A ledger counted it, and kept no seed.") + "</article>\n";
   const FailureExample& best = failure.examples.front();
   std::string commands = fmt::format("# Found by run {}, on {}\n{}\n", best.run, ToString(best.build), best.command);
-  if (best.form != ExampleForm::kServed)
+  if (failure.needs_one_run())
     commands += fmt::format("orrery-sim replay {} --history .  # In the folder of this page\n", failure.id);
   for (const FailureExample& example : failure.examples) {
     if (example.has_capsule())

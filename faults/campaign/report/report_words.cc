@@ -132,9 +132,8 @@ std::vector<std::string> FailedReplayCommands(const CampaignSummary& summary, co
 std::string ReplayByIdLine(const CampaignSummary& summary, const TrackedFailure& failure) {
   const bool has_example = !failure.examples.empty() || summary.run.failures.contains(failure.signature);
   const CampaignSetup& setup = summary.setup;
-  const bool needs_more =
-      !setup.command.empty() || failure.exit_code == static_cast<int>(sim::ExitCode::kNondeterminism);
-  if (summary.history_folder.empty() || !has_example || needs_more) return "";
+  // The examples of this campaign are not among those of `failure` yet.
+  if (summary.history_folder.empty() || !has_example || !failure.needs_one_run() || !setup.command.empty()) return "";
   return fmt::format("orrery-sim {}replay {} --history {}{}", setup.load_option, failure.id,
                      QuoteForShell(summary.history_folder), setup.folder_option);
 }
