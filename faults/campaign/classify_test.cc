@@ -126,6 +126,11 @@ TEST_CASE("Confirm: a crash that does not come again is not reproduced, and a li
   SeedResult late_then_greedy = late;
   Confirm(late_then_greedy, Judge({.signal = SIGKILL, .memory_limit = true}), false);
   CHECK(late_then_greedy.exit_code == 15);
+  SeedResult late_then_crashed = late;
+  Confirm(late_then_crashed, Judge({.signal = SIGSEGV}), false);
+  CHECK(late_then_crashed.exit_code == 16);
+  CHECK(IsCutOff(late_then_crashed));
+  CHECK_FALSE(IsCutOff(crash));
   CHECK(late_again.confirmed);
   CHECK(late.signature == "undecided/wall-limit/s");
   CHECK(Confirm(late, Ran(0, "ok", "f"), false) == Standing::kSecond);

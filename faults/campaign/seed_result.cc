@@ -130,7 +130,8 @@ bool SeedResult::finished() const {
 }
 
 bool IsCutOff(const SeedResult& result) {
-  return result.exit_code == static_cast<int>(sim::ExitCode::kUndecided) && !result.finished();
+  const bool is_undecided = result.exit_code == static_cast<int>(sim::ExitCode::kUndecided);
+  return !result.finished() && (is_undecided || result.signature.starts_with("not_reproduced/undecided/"));
 }
 
 std::string SeedText(const SeedResult& result) {

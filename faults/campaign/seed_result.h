@@ -57,7 +57,7 @@ struct SeedResult {
   bool finished() const;
 };
 
-/// Whether a limit or a kill ended the run, which may therefore come to its end another time.
+/// Whether a limit or a kill ended the seed's first run, and no later one finished. It may finish another time.
 bool IsCutOff(const SeedResult& result);
 
 /// "seed 7", or "seed 7 with --crash-at PROBE:STEP".
