@@ -28,7 +28,7 @@ set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 # Loaded at run time, so dpkg-shlibdeps does not see them. Debian 13 and Ubuntu 24.04 use the names with t64.
 set(CPACK_DEBIAN_PACKAGE_DEPENDS "adduser, libcurl4t64 | libcurl4, tzdata")
-set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "binutils, ca-certificates, libgoogle-perftools4t64 | libgoogle-perftools4")
+set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "ca-certificates, libgoogle-perftools4t64 | libgoogle-perftools4")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/postinst ${CMAKE_CURRENT_SOURCE_DIR}/debian/prerm
                                        ${CMAKE_CURRENT_SOURCE_DIR}/debian/postrm)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)

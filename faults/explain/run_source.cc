@@ -169,7 +169,7 @@ Result<std::string> LoadWaits(const RunSource& source, const Timeline& timeline)
   const std::string trace_path = folder.path() + "/trace.txt";
   ORRERY_RETURN_IF_ERROR(RunChild(source, {"--trace", trace_path, "--debug", "--fibers"}).status());
   ORRERY_ASSIGN_OR_RETURN(const std::string trace, ReadWholeFile(trace_path));
-  return WithNamedPlaces(FollowStall(timeline, ParseWork(trace)), RunCommand(source).front());
+  return WithNamedPlaces(FollowStall(timeline, ParseWork(trace)));
 }
 
 }  // namespace orrery::faults

@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <map>
 #include <memory>
@@ -109,9 +110,11 @@ Status LoadModule(const std::string& path) {
 void BeginDestructionOfModules() {
   if (ModulesOfProcess().hashes.empty()) return;
   DivertStandardOutput();  // A report's last line stays the last.
-  // It is never destroyed, so that it outlasts the modules' own objects.
-  [[maybe_unused]] static const auto* const boundary =
-      new sim::InsideModule("the end of the process", sim::InsideModule::Code::kAlone);
+  // It begins within exit(), which is no call of a module, and is never destroyed, so that it outlasts their objects.
+  std::atexit([] {
+    [[maybe_unused]] static const auto* const boundary =
+        new sim::InsideModule("the end of the process", sim::InsideModule::Code::kAlone);
+  });
 }
 
 std::string LoadOption() {

@@ -79,6 +79,9 @@ MISTAKES = {
     "Dice": ("step.Random(1 + rand());", "calls rand"),
     "Thread": ("std::thread([] {}).join();", "calls pthread_create"),
     "Leave": ("std::exit(0);", "calls exit"),
+    "Complain": ('errx(0, "done");', "calls exit"),
+    "Stop": ("pthread_exit(nullptr);", "calls pthread_exit"),
+    "Twin": ("(void)!fork();", "calls fork"),
     "Number": ("throw 7;", "uncaught int"),
     "Stock": ("assert(step.id() == 0);", "mistakes.cc: step.id() == 0"),
     "Lock": ('static std::mutex guard; const std::lock_guard held(guard); (void)step.client().Put("a", "b");', "blocks"),
@@ -87,6 +90,7 @@ MISTAKES = {
 MISTAKEN = """#include <orrery/simulation.h>
 #include <atomic>
 #include <cassert>
+#include <err.h>
 #include <iostream>
 #include <mutex>
 #include <thread>
@@ -97,6 +101,11 @@ template <void (*Mistake)(Step&)> struct Calls : orrery::simulation::Workload {
   orrery::Status Check(Step&) override { return {}; }
 };
 void Nothing(Step&) {}
+void Peek() { volatile char pad[600] = {}; pad[0] = 1; }
+void Term();
+void Expression() { Peek(); Term(); }
+void Term() { Expression(); }
+[[noreturn]] void Panic() { abort(); }
 struct Last : Calls<Nothing> {
   ~Last() override { std::mutex guard; guard.lock(); guard.lock(); }
 };
@@ -107,6 +116,7 @@ struct Loud {
 } loud;
 """ + "".join(f'void {name}(Step& step) {{ {code} }}\nORRERY_SIMULATION_WORKLOAD("{name.lower()}", Calls<{name}>);\n'
               for name, code in {**{name: code for name, (code, _) in MISTAKES.items()}, "Idle": "",
+                                 "Nested": "Term();", "Sell": "Panic();", "Refund": "Panic();",
                                  "Spin": "while (nowhere == nullptr) {}", "Range": "(void)std::string().at(1);",
                                  "Chat": 'std::printf("."); (void)step.client().Put("a", "b");'}.items())
 # What the header's macro comes to in any version.
@@ -202,10 +212,14 @@ class Boundary(unittest.TestCase):
         for name, (_, event) in MISTAKES.items():
             with self.subTest(name):
                 report = self.report(name.lower())
-                self.assertEqual(report["signature"], f"node_crashed/module/{event} @ {name}")
+                caller = "" if event in ("Segmentation fault", "blocks") else " < Calls::Run"
+                self.assertEqual(report["signature"], f"node_crashed/module/{event} @ {name}{caller}")
                 self.assertRegex(report["words"], rf"^the module's code for {name.lower()} failed: .*\n  at {name} ")
                 self.assertEqual("overflowed" in report["words"], name == "Deep")
-        self.assertEqual(self.report("range")["signature"], "safety/exception/std::out_of_range @ Range")
+        self.assertEqual(self.report("range")["signature"], "safety/exception/std::out_of_range @ Range < Calls::Run")
+        self.assertEqual(self.report("nested")["signature"], "node_crashed/module/Segmentation fault @ Expression")
+        for name in ("Sell", "Refund"):
+            self.assertEqual(self.report(name.lower())["signature"], f"node_crashed/module/Aborted @ Panic < {name}")
         self.assertEqual(self.report("last")["signature"], "node_crashed/module/blocks @ Last::~Last")
 
     def test_a_step_that_spins_is_named_at_the_limit_of_a_campaign(self):

@@ -155,7 +155,7 @@ LawReport ModuleWorkload::JudgeOperations() {
   const sim::OutsideNode outside;
   const std::vector<sim::StackFrame> frames = sim::TellingFrames(thrown_->stack.Frames(), true);
   verdict_.kind =
-      fmt::format("{} @ {}", sim::PlainTypeName(*thrown_->type), frames.empty() ? name_ : frames[0].function);
+      fmt::format("{} @ {}", sim::PlainTypeName(*thrown_->type), frames.empty() ? name_ : sim::PlaceWithCaller(frames));
   verdict_.words += sim::FramesText(frames);
   thrown_.reset();
   return verdict_;

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <memory>
 
 namespace orrery::sim {
@@ -45,6 +46,7 @@ std::vector<StackFrame> FramesAt(backtrace_state* state, uintptr_t address) {
     StackFrame& frame = static_cast<std::vector<StackFrame>*>(data)->emplace_back();
     if (function != nullptr) frame.function = PlainFunctionName(function);
     if (file == nullptr) return 0;
+    frame.path = file;
     frame.source = fmt::format("{}:{}", WithoutFolders(file), line);
     if (frame.function == "operator") frame.function = fmt::format("a lambda of {}", WithoutFolders(file));
     if (std::string_view(file).find("/include/c++/") != std::string_view::npos) frame.owner = Owner::kSystem;
@@ -109,11 +111,17 @@ void CallStack::Capture() {
 
 std::vector<StackFrame> CallStack::Frames() const {
   std::vector<StackFrame> frames;
-  // The library cannot free a state, and a run has one failure.
-  backtrace_state* const state = backtrace_create_state("/proc/self/exe", 0, IgnoreBacktraceError, nullptr);
-  for (size_t i = 0; state != nullptr && i < size_; ++i) {
-    for (StackFrame& frame : FramesAt(state, addresses_[i])) frames.push_back(std::move(frame));
+  for (const std::vector<StackFrame>& at_address : FramesAtEach({addresses_.data(), size_})) {
+    frames.insert(frames.end(), at_address.begin(), at_address.end());
   }
+  return frames;
+}
+
+std::vector<std::vector<StackFrame>> FramesAtEach(std::span<const uintptr_t> addresses) {
+  std::vector<std::vector<StackFrame>> frames(addresses.size());
+  // The library cannot free a state, and a process describes one failure.
+  backtrace_state* const state = backtrace_create_state("/proc/self/exe", 0, IgnoreBacktraceError, nullptr);
+  for (size_t i = 0; state != nullptr && i < addresses.size(); ++i) frames[i] = FramesAt(state, addresses[i]);
   return frames;
 }
 
@@ -143,6 +151,23 @@ std::vector<StackFrame> TellingFrames(std::span<const StackFrame> frames, bool o
     if (is_shown && !frame.function.empty() && (!telling.empty() || may_begin(frame))) telling.push_back(frame);
   }
   return telling;
+}
+
+std::string PlaceWithCaller(std::span<const StackFrame> frames) {
+  const std::string& innermost = frames.front().function;
+  const auto caller = std::ranges::find_if(frames, [&innermost](const StackFrame& frame) {
+    return frame.function != innermost && !frame.function.starts_with("orrery::") &&
+           !frame.function.starts_with("a lambda");
+  });
+  return caller == frames.end() ? innermost : innermost + " < " + caller->function;
+}
+
+std::string PlaceOfOverflow(std::span<const StackFrame> frames) {
+  constexpr size_t kRecursionFramesMin = 3;
+  std::map<std::string, size_t> counts;
+  for (const StackFrame& frame : frames) ++counts[frame.function];
+  const auto first = std::ranges::find_if(counts, [](const auto& each) { return each.second >= kRecursionFramesMin; });
+  return first == counts.end() ? frames.front().function : first->first;
 }
 
 std::string FramesText(std::span<const StackFrame> frames) {

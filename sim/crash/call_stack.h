@@ -22,6 +22,7 @@ struct StackFrame {
   std::string function;  ///< As PlainFunctionName gives it; empty if it is not known.
   std::string source;    ///< "file.cc:12", or else the name of the program or library.
   Owner owner = Owner::kProgram;
+  std::string path = {};  ///< The source file with its folders; empty without debug information.
 };
 
 /// The addresses of a call stack, the innermost first.
@@ -38,6 +39,9 @@ class CallStack {
   size_t size_ = 0;
 };
 
+/// The frames at each address of this process, the innermost first. It has the same needs as CallStack::Frames.
+std::vector<std::vector<StackFrame>> FramesAtEach(std::span<const uintptr_t> addresses);
+
 /// Where a module's code last threw an exception. Empty in a build with a sanitizer.
 CallStack& LastThrowOfModule();
 
@@ -50,6 +54,12 @@ std::string PlainTypeName(const std::type_info& type);
 /// The frames that tell a reader what happened: a module's own, or else the program's and its libraries'. It leaves out
 /// the innermost ones that only detect or report the failure. Pure.
 std::vector<StackFrame> TellingFrames(std::span<const StackFrame> frames, bool of_module);
+/// "Require < Sell::Run": the innermost of a module's telling frames, and the module's function that called it. Code
+/// that aborts or throws on purpose is often a helper with many callers. Requires: there is a frame. Pure.
+std::string PlaceWithCaller(std::span<const StackFrame> frames);
+/// Names an overflow of the stack, whose innermost function is a matter of chance: the first in the alphabet of the
+/// functions that recur, or else the innermost. Requires: there is a frame. Pure.
+std::string PlaceOfOverflow(std::span<const StackFrame> frames);
 /// A line break and "  at FUNCTION (SOURCE)" for each of the first frames. Pure.
 std::string FramesText(std::span<const StackFrame> frames);
 

@@ -24,11 +24,13 @@ namespace orrery::sim {
 namespace {
 
 constexpr size_t kSignalStackBytes = size_t{1} << 20;
-/// A bad access so close below the beginning of a module's call has run off the end of its stack.
+/// A bad access so close below the beginning of a module's call, or of a fiber, has run off the end of its stack.
 constexpr uintptr_t kOverflowBytesMax = uintptr_t{4} << 20;
 constexpr size_t kCrashDetailBytesMax = 4096;
 
 enum class ReportStage : uint8_t { kNotBegun, kUnwinding, kWriting };
+/// The causes that have a rule of their own for the place.
+enum class CrashCause : uint8_t { kOther, kAbort, kHang, kOverflow };
 
 struct CrashState {
   LastWords last_words;
@@ -61,7 +63,7 @@ void NoteAssertion(std::string_view condition, std::string_view detail, std::str
             ? fmt::format("node code called {}", detail)
             : fmt::format(
                   "it called {}. A module takes time and randomness from its Step, uses no threads, sockets, "
-                  "files or environment variables, and does not end the process",
+                  "files or environment variables, and starts or ends no process",
                   detail);
     return;
   }
@@ -92,16 +94,19 @@ std::string DetailOfStall(std::string_view event) {
                            "thread, so nothing can wake it. Hold no lock over a call that suspends";
 }
 
-/// The innermost function of a hang changes from moment to moment, so a hang belongs to the work that has begun it.
-std::string PlaceOfCrash(const Crash& crash, const std::vector<StackFrame>& frames, const InsideModule* module) {
-  if (module != nullptr && frames.empty()) return std::string(module->name());
-  if (crash.event != kHangs) return frames.empty() ? "an unknown function" : frames.front().function;
-  if (module != nullptr) return frames.back().function;
-  return Fiber::Current() == nullptr ? "a callback" : Fiber::Current()->role();
+std::string PlaceOfCrash(CrashCause cause, const std::vector<StackFrame>& frames, const InsideModule* module) {
+  // The innermost function of a hang changes from moment to moment, so a hang belongs to the work that has begun it.
+  if (cause == CrashCause::kHang && module == nullptr) {
+    return Fiber::Current() == nullptr ? "a callback" : Fiber::Current()->role();
+  }
+  if (frames.empty()) return std::string(module == nullptr ? "an unknown function" : module->name());
+  if (cause == CrashCause::kHang) return frames.back().function;
+  if (cause == CrashCause::kOverflow) return PlaceOfOverflow(frames);
+  return cause == CrashCause::kAbort && module != nullptr ? PlaceWithCaller(frames) : frames.front().function;
 }
 
 /// Not async-signal-safe in the letter: the process is lost anyway, and a second fault ends it at once.
-[[noreturn]] void ReportCrashOnce(std::string_view event, std::string_view detail) {
+[[noreturn]] void ReportCrashOnce(CrashCause cause, std::string_view event, std::string_view detail) {
   CrashState& state = StateOfCrash();
   if (state.stage == ReportStage::kUnwinding) siglongjmp(state.unwound, 1);  // The stack is damaged.
   Crash& crash = state.crash;
@@ -121,7 +126,7 @@ std::string PlaceOfCrash(const Crash& crash, const std::vector<StackFrame>& fram
     state.detail = fmt::format("{}{}", event == kBlocks || event == kHangs ? "" : event, detail);
   }
   const std::vector<StackFrame> frames = TellingFrames(state.stack.Frames(), crash.is_of_module);
-  crash.place = PlaceOfCrash(crash, frames, module);
+  crash.place = PlaceOfCrash(cause, frames, module);
   const std::string who = module != nullptr ? fmt::format("the module's code for {} failed", module->name())
                           : node != nullptr ? "node crashed"
                                             : "harness failed";
@@ -140,11 +145,14 @@ std::string PlaceOfCrash(const Crash& crash, const std::vector<StackFrame>& fram
 }
 
 void ReportCrashBySignal(int number, siginfo_t* info, void* /*context*/) {
-  const auto call_began = reinterpret_cast<uintptr_t>(InsideModule::Current());
+  const void* const module = InsideModule::Current();
+  const auto call_began = reinterpret_cast<uintptr_t>(module != nullptr ? module : Fiber::Current());
   const auto accessed = reinterpret_cast<uintptr_t>(info->si_addr);
-  const bool has_overflowed = number == SIGSEGV && accessed < call_began && call_began - accessed < kOverflowBytesMax;
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): the simulator has one thread.
-  ReportCrashOnce(strsignal(number), has_overflowed ? ". It has overflowed the 64 KiB stack of its call" : "");
+  const char* const event = strsignal(number);  // NOLINT(concurrency-mt-unsafe): the simulator has one thread.
+  if (number == SIGSEGV && accessed < call_began && call_began - accessed < kOverflowBytesMax) {
+    ReportCrashOnce(CrashCause::kOverflow, event, ". It has overflowed the 64 KiB stack of its call");
+  }
+  ReportCrashOnce(number == SIGABRT ? CrashCause::kAbort : CrashCause::kOther, event, "");
 }
 
 void HandleDeadlySignal(int number) {
@@ -157,7 +165,7 @@ void HandleDeadlySignal(int number) {
 }  // namespace
 
 void ReportCrash(std::string_view event) {
-  ReportCrashOnce(event, DetailOfStall(event));
+  ReportCrashOnce(event == kHangs ? CrashCause::kHang : CrashCause::kOther, event, DetailOfStall(event));
 }
 
 void InstallCrashReports(LastWords last_words) {

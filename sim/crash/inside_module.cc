@@ -1,18 +1,38 @@
 #include "sim/crash/inside_module.h"
 
+#include <pthread.h>
+
 #include <atomic>
 
+#include "runtime/base/assert.h"
 #include "runtime/fiber/fiber.h"
+#include "sim/inside_node.h"
 
 namespace orrery::sim {
 namespace {
 
 InsideModule* newest_boundary = nullptr;  // lint: allow(global) signal handlers must find it
 
+void ForbidInModule(const char* function) {
+  if (InsideModule::Current() == nullptr) return;
+  orrery_sim_inside_node = 0;  // What follows may use the operating system.
+  AssertionFailed(kStaysOffTheSystem, function, __FILE__, __LINE__);
+}
+
+/// Notices exit() and fork() also if the C library calls them, which no replacement of those functions sees. After
+/// either, a run would not have exactly one report.
+struct ProcessWatch {
+  ProcessWatch() {
+    pthread_atfork([] { ForbidInModule("fork"); }, nullptr, nullptr);
+  }
+  ~ProcessWatch() { ForbidInModule("exit"); }
+};
+
 }  // namespace
 
 InsideModule::InsideModule(std::string_view name, Code code)
     : name_(name), code_(code), fiber_(Fiber::Current()), older_(newest_boundary) {
+  thread_local const ProcessWatch watch;  // lint: allow(global) exit() destroys it before all static objects
   std::atomic_signal_fence(std::memory_order_seq_cst);
   newest_boundary = this;
 }

@@ -3,6 +3,7 @@
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <pthread.h>
 #include <sys/epoll.h>
 #include <sys/prctl.h>
 #include <sys/random.h>
@@ -256,6 +257,11 @@ FILE* fopen64(const char* __restrict path, const char* __restrict mode) {
 
 void exit(int code) noexcept {
   EndProcessBy("exit", code);
+}
+void pthread_exit(void* result) {
+  if (orrery::sim::InsideModule::Current() != nullptr) Forbidden("pthread_exit");
+  Next<void (*)(void*)>("pthread_exit")(result);
+  __builtin_unreachable();
 }
 void quick_exit(int code) noexcept {
   EndProcessBy("quick_exit", code);
