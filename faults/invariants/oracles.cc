@@ -259,14 +259,8 @@ void ClusterOracle::OnConf(RegionId region, LogIndex applied, const raft::ConfSt
 }
 
 bool ClusterOracle::CanElect(RegionId region, const std::set<StoreId>& stores) const {
-  if (!ElectorateOf(region).IsQuorum(stores)) return false;
-  const Voters& voters = voters_.at(region);
-  const auto is_demoted = [&voters](StoreId store) {
-    const auto has_it = [store](const std::set<StoreId>& half) { return half.contains(store); };
-    return std::ranges::any_of(voters.previous.halves, has_it) &&
-           std::ranges::none_of(voters.electorate.halves, has_it);
-  };
-  return std::ranges::none_of(voters.electorate.members, is_demoted) || voters.previous.IsQuorum(stores);
+  const auto found = voters_.find(region);
+  return found != voters_.end() && found->second.electorate.CanElect(stores, found->second.previous);
 }
 
 const Electorate& ClusterOracle::ElectorateOf(RegionId region) const {

@@ -118,8 +118,7 @@ class ClusterOracle {
   /// The newest that any replica counts by; empty before there is one.
   const Electorate& electorate() const { return ElectorateOf(kFirstRegion); }
   const Electorate& ElectorateOf(RegionId region) const;
-  /// Whether `stores` can elect a leader even if they all restart. Until a demoted voter is removed, the others may
-  /// forget that its demotion was committed, and count its vote again (decision 5).
+  /// Electorate::CanElect for the region's two newest configurations.
   bool CanElect(RegionId region, const std::set<StoreId>& stores) const;
   const RegionLaws& region_laws() const { return region_laws_; }
 
