@@ -3,21 +3,19 @@
 #include <string>
 #include <vector>
 
-#include "runtime/fiber/test_loop.h"
-#include "runtime/rpc/fake_network.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/rpc/rpc_server.h"
-#include "runtime/rpc/rpc_transport.h"
+#include "runtime/rpc/test_transports.h"
 
 namespace orrery {
 namespace {
 
 constexpr RpcMethod kHeldMethod(16);
-constexpr Endpoint kBundler{NodeId(1), 0};
-constexpr Endpoint kHolder{NodeId(2), 0};
+constexpr Endpoint kBundler = TestTransports::kCaller;
+constexpr Endpoint kHolder = TestTransports::kService;
 
 /// A client, and a server that holds every request until the test answers it.
-struct BundleScene {
+struct BundleScene : TestTransports {
   explicit BundleScene(const RpcServerOptions& options = {}) : server(service, options) {
     server.RegisterDeferred(kHeldMethod, "held", [this](const RpcContext&, Bytes request, Responder responder) {
       requests.push_back(std::move(request));
@@ -28,8 +26,7 @@ struct BundleScene {
 
   void Call(const std::vector<Bytes>& payloads, Duration patience = seconds(5)) {
     for (const Bytes& payload : payloads) {
-      calls.push_back(
-          client.CallAsync(kHolder, kHeldMethod, payload, Deadline::After(loop.now, patience), RpcSending::kBundled));
+      calls.push_back(client.CallAsync(kHolder, kHeldMethod, payload, In(patience), RpcSending::kBundled));
     }
   }
   /// Ends the turn, and delivers the messages that are then on their way. Returns their number.
@@ -46,15 +43,7 @@ struct BundleScene {
     loop.scheduler.RunReady();
     return reply;
   }
-  RpcEnvironment EnvironmentOf(Endpoint endpoint) {
-    return {loop.scheduler, loop.domain, net.PortOf(endpoint), probes, Random(endpoint.node.value())};
-  }
 
-  TestLoop loop;
-  FakeNetwork net;
-  NoProbes probes;
-  RpcTransport caller{EnvironmentOf(kBundler)};
-  RpcTransport service{EnvironmentOf(kHolder)};
   std::vector<Bytes> requests;
   std::vector<Responder> responders;
   RpcClient client{caller};

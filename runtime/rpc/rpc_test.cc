@@ -5,29 +5,20 @@
 #include <optional>
 #include <string>
 
-#include "runtime/fiber/test_loop.h"
-#include "runtime/rpc/fake_network.h"
 #include "runtime/rpc/rpc_client.h"
 #include "runtime/rpc/rpc_server.h"
-#include "runtime/rpc/rpc_transport.h"
+#include "runtime/rpc/test_transports.h"
 
 namespace orrery {
 namespace {
 
 enum class TestMethod : uint16_t { kUpper = 16, kSlow = 17, kRefuse = 18, kDeferred = 19, kNobody = 99 };
 
-constexpr Endpoint kCaller{NodeId(1), 0};
-constexpr Endpoint kService{NodeId(2), 0};
-
-class CountingProbes final : public Probes {
- public:
-  void Hit(const char* name) override { ++hits[name]; }
-  bool Buggify(const char*, double) override { return false; }
-  std::map<std::string, int> hits;
-};
+constexpr Endpoint kCaller = TestTransports::kCaller;
+constexpr Endpoint kService = TestTransports::kService;
 
 /// A caller and a service on one loop, and the network between them.
-struct Pair {
+struct Pair : TestTransports {
   explicit Pair(const RpcClientOptions& client_options = {}, const RpcServerOptions& server_options = {})
       : client(caller, client_options), server(std::in_place, service, server_options) {
     server->Register(TestMethod::kUpper, "upper", [this](const RpcContext& context, ByteView request) -> RpcReply {
@@ -61,16 +52,7 @@ struct Pair {
   void SettleWithTime() {
     for (Settle(); loop.scheduler.NextTimer() != Instant::Max(); Settle()) loop.Turn();
   }
-  RpcEnvironment EnvironmentOf(Endpoint endpoint) {
-    return {loop.scheduler, loop.domain, net.PortOf(endpoint), probes, Random(endpoint.node.value())};
-  }
-  Deadline In(Duration span) { return Deadline::After(loop.now, span); }
 
-  TestLoop loop;
-  FakeNetwork net;
-  CountingProbes probes;
-  RpcTransport caller{EnvironmentOf(kCaller)};
-  RpcTransport service{EnvironmentOf(kService)};
   std::vector<Responder> responders;
   RpcClient client;
   std::optional<RpcServer> server;

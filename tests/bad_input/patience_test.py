@@ -8,6 +8,7 @@ import time
 
 import harness
 from harness import ABSENT, Cluster, OK, PATIENCE_SECONDS, UNAVAILABLE, UNKNOWN, free_ports, run
+from manual.programs import listed_commands
 
 TIMEOUT = 1
 # Starting the process.
@@ -74,10 +75,9 @@ DIAGNOSES = {"ctl health": 8, "ctl store can-stop": 6, "ctl diagnostics": OK}
 
 def leaves(*words):
     """Every command that has none below it, as the program itself lists them."""
-    below = re.findall(r"^(?:Subcommands|\w+ing [\w ]+|Other tools):\n((?:  .*\n)+)", run(*words, "--help")[1], re.M)
-    if not below or " ".join(words) in NO_CLIENTS:
+    names = listed_commands(run(*words, "--help")[1])
+    if not names or " ".join(words) in NO_CLIENTS:
         return [" ".join(words)]
-    names = re.findall(r"^  (\S+)", "".join(below), re.M)
     return [leaf for name in names for leaf in leaves(*words, name)]
 
 

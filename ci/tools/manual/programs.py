@@ -18,6 +18,12 @@ from common import capture, free_ports, start, stop, wait_for
 LUA_NAMES = "local names = {} for name in pairs(redis) do names[#names + 1] = name end return names"
 
 
+def listed_commands(help_text: str) -> list[str]:
+    """They stand under "Subcommands", or at the top level under the headings of their groups."""
+    listing = "".join(re.findall(r"^(?:Subcommands|\w+ing [\w ]+|Other tools):\n((?:.+\n)+)", help_text, re.MULTILINE))
+    return re.findall(r"^  ([\w-]+)", listing, re.MULTILINE)
+
+
 @dataclasses.dataclass(frozen=True)
 class Command:
     """A program or one of its subcommands. It is asked for its --help once, when that is first needed."""
@@ -40,10 +46,8 @@ class Command:
 
     @functools.cached_property
     def subcommands(self) -> dict[str, "Command"]:
-        """They stand under "Subcommands", or at the top level under the headings of their groups."""
-        listing = "".join(re.findall(r"^(?:Subcommands|\w+ing [\w ]+|Other tools):\n((?:.+\n)+)", self.help, re.MULTILINE))
         path = (*self.path, "DIR") if self.takes_argument_first else self.path
-        return {name: Command(self.program, (*path, name)) for name in re.findall(r"^  ([\w-]+)", listing, re.MULTILINE)}
+        return {name: Command(self.program, (*path, name)) for name in listed_commands(self.help)}
 
     @functools.cached_property
     def flags(self) -> set[str]:
