@@ -59,7 +59,7 @@ orrery_library(orrery_server
     page_access.cc store/access/access_control.cc store/access/audit_log.cc store/access/method_rules.cc
     store/access/password_checker.cc store/access/policy_keeper.cc store/access/request_keys.cc
     store/access/user_directory.cc store/txn/foreign_locks.cc tikv/guarded_methods.cc
-    cleanup/cleaner.cc cleanup/cleanup_feed.cc cleanup/cleanup_task.cc cleanup/dead_redis_rows.cc cleanup/expired_raw_rows.cc
+    cleanup/cleaner.cc cleanup/cleanup_feed.cc cleanup/cleanup_summary.cc cleanup/cleanup_task.cc cleanup/dead_redis_rows.cc cleanup/expired_raw_rows.cc
     cleanup/store_cleanup.cc cleanup/timer_runner.cc store/txn/version_counts.cc store/txn/version_sweeper.cc
   LIBRARIES
     orrery_cluster_page orrery_backup_proto orrery_region_proto orrery_store_config orrery_known_cluster orrery_pd_service orrery_client orrery_txn orrery_coprocessor
@@ -67,6 +67,7 @@ orrery_library(orrery_server
 
 orrery_fuzz_target(orrery_cluster_config_fuzz SOURCE fuzz/cluster_config_fuzz.cc LIBRARIES orrery_store_config)
 orrery_fuzz_target(orrery_pd_api_fuzz SOURCE fuzz/pd_api_fuzz.cc LIBRARIES orrery_known_cluster)
+orrery_fuzz_target(orrery_cleanup_summary_fuzz SOURCE fuzz/cleanup_summary_fuzz.cc LIBRARIES orrery_server)
 
 orrery_test(orrery_store_parts_test
   SOURCES store/raw/read_budget_test.cc store/region_weight_test.cc store/traffic/key_limits_test.cc

@@ -15,4 +15,4 @@ orrery_test(orrery_backup_test SOURCES format_test.cc LIBRARIES orrery_backup_co
 orrery_test(orrery_backup_failed_read_test
   SOURCES failed_read_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_backup_core orrery_object_store orrery_sim)
-orrery_fuzz_target(orrery_backup_manifest_fuzz SOURCE fuzz/manifest_fuzz.cc LIBRARIES orrery_backup_core)
+orrery_fuzz_target(orrery_backup_manifest_fuzz SOURCE fuzz/manifest_fuzz.cc LIBRARIES orrery_backup)

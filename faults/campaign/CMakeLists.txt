@@ -18,6 +18,7 @@ orrery_test(orrery_campaign_test
     report/matrix_test.cc results_folder_test.cc schedule_test.cc seed_selector_test.cc shard_test.cc report/summary_test.cc
     crash_sweeps_test.cc report/verdict_test.cc verify_fix_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_campaign)
+orrery_fuzz_target(orrery_campaign_files_fuzz SOURCE fuzz/files_fuzz.cc LIBRARIES orrery_sim_rocks_hooks orrery_campaign)
 
 # The command itself: orrery-sim is made one folder up. Under sanitizers its limits of time and memory mean nothing.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)

@@ -187,8 +187,12 @@ std::string FormatShardRecord(const ShardRecord& shard) {
 }
 
 Result<ShardRecord> ReadShardRecord(const std::string& folder) {
+  ORRERY_ASSIGN_OR_RETURN(const std::string text, ReadWholeFile(folder + "/" + ShardRecord::kFileName));
+  return ParseShardRecord(text, folder);
+}
+
+Result<ShardRecord> ParseShardRecord(std::string_view text, const std::string& folder) {
   const std::string file = folder + "/" + ShardRecord::kFileName;
-  ORRERY_ASSIGN_OR_RETURN(const std::string text, ReadWholeFile(file));
   ORRERY_ASSIGN_OR_RETURN(const json root, ParseVersionedObject(text, file, kShardVersion));
   Status error;
   JsonReader reader(root, file + ": ", error);

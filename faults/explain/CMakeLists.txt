@@ -8,6 +8,7 @@ orrery_library(orrery_explain
 orrery_embed_text(orrery_explain kFibersGdbScript ${CMAKE_SOURCE_DIR}/runtime/fiber/fibers_gdb.py)
 orrery_embed_text(orrery_explain kStopGdbScript stop_gdb.py)
 orrery_test(orrery_explain_test SOURCES explanation_test.cc stall_test.cc LIBRARIES orrery_sim_rocks_hooks orrery_explain)
+orrery_fuzz_target(orrery_explain_work_fuzz SOURCE fuzz/work_fuzz.cc LIBRARIES orrery_sim_rocks_hooks orrery_explain)
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 if(NOT ORRERY_ASAN AND NOT ORRERY_TSAN)

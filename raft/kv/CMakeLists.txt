@@ -10,6 +10,6 @@ orrery_test(orrery_kv_test
 # What deciding and applying costs per write.
 orrery_program(orrery_kv_bench SOURCES write_bench.cc LIBRARIES orrery_kv orrery_storage_testing BENCHMARK)
 
-foreach(name IN ITEMS command write_memory)
+foreach(name IN ITEMS command ranges write_memory)
   orrery_fuzz_target(orrery_kv_${name}_fuzz SOURCE fuzz/${name}_fuzz.cc LIBRARIES orrery_kv)
 endforeach()

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "api/keys/keys.h"
+#include "server/cleanup/cleanup_summary.h"
 #include "txn/mvcc/version_key.h"
 
 namespace orrery {
@@ -10,52 +11,8 @@ namespace {
 
 /// Release 0.3.0 stores the outline of its notes of versions under the same name, and with the same meaning.
 constexpr ByteView kVersionsName = "versions";
-constexpr ByteView kFloorName = "floor:";
 /// A long value counts as a version for each so many bytes.
 constexpr size_t kValueBytesPerVersion = 1024;
-
-void EncodeOutline(const SpanSet& outline, Encoder& out) {
-  out.Varint(outline.spans().size());
-  for (const auto& [begin, end] : outline.spans()) out.LengthPrefixed(begin).LengthPrefixed(end);
-}
-
-std::vector<KeySpan> DecodeOutline(Decoder& in) {
-  std::vector<KeySpan> spans;
-  for (uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
-    spans.push_back({.begin = Bytes(in.LengthPrefixed()), .end = Bytes(in.LengthPrefixed())});
-  }
-  return spans;
-}
-
-struct StoredOutlines {
-  std::vector<KeySpan> due;
-  std::vector<KeySpan> remembered;
-};
-
-/// All keys are due if `summary` says nothing of `name`. An empty summary is that of an engine without rows.
-StoredOutlines FindOutlines(const std::optional<Bytes>& summary, ByteView name) {
-  if (summary && summary->empty()) return {};
-  for (Decoder in(summary ? ByteView(*summary) : ByteView()); in.ok() && !in.AtEnd();) {
-    const ByteView stored_name = in.LengthPrefixed();
-    StoredOutlines outlines{.due = DecodeOutline(in), .remembered = DecodeOutline(in)};
-    if (in.ok() && stored_name == name) return outlines;
-  }
-  return {.due = {KeySpan()}, .remembered = {}};
-}
-
-/// Returns none if an earlier release has written `summary`.
-std::vector<VersionCounts::Floor> FindFloors(const std::optional<Bytes>& summary) {
-  std::vector<VersionCounts::Floor> floors;
-  for (Decoder in(summary ? ByteView(*summary) : ByteView()); !in.AtEnd();) {
-    const ByteView name = in.LengthPrefixed();
-    const StoredOutlines outlines{.due = DecodeOutline(in), .remembered = DecodeOutline(in)};
-    if (!in.ok()) return {};
-    if (!name.starts_with(kFloorName)) continue;
-    const Timestamp at(Decoder(name.substr(kFloorName.size())).Fixed64());
-    for (const KeySpan& keys : outlines.due) floors.push_back({.keys = keys, .at = at});
-  }
-  return floors;
-}
 
 void RestoreNotes(const CleanupTask& task, DueRanges& notes, const std::vector<KeySpan>& spans, uint64_t slot_ms) {
   for (const KeySpan& stored : spans) {
@@ -114,24 +71,13 @@ std::optional<Bytes> CleanupFeed::TakeSummary() {
   has_changed |= versions_.TakeOutlineChange();
   if (!has_changed) return std::nullopt;
   Bytes summary;
-  Encoder out(summary);
   for (CleanupTask* const task : tasks_) {
-    out.LengthPrefixed(task->name());
-    EncodeOutline(task->due().outline(), out);
-    EncodeOutline(task->remembered() == nullptr ? SpanSet() : task->remembered()->outline(), out);
+    const DueRanges* const remembered = task->remembered();
+    AppendOutlines(task->name(), task->due().outline(), remembered == nullptr ? SpanSet() : remembered->outline(),
+                   summary);
   }
-  out.LengthPrefixed(kVersionsName);
-  EncodeOutline(versions_.outline(), out);
-  EncodeOutline(SpanSet(), out);
-  for (const VersionCounts::Floor& floor : versions_.Floors()) {
-    Bytes name(kFloorName);
-    Encoder(name).Fixed64(floor.at.value());
-    SpanSet keys;
-    keys.Add(floor.keys);
-    out.LengthPrefixed(name);
-    EncodeOutline(keys, out);
-    EncodeOutline(SpanSet(), out);
-  }
+  AppendOutlines(kVersionsName, versions_.outline(), SpanSet(), summary);
+  for (const VersionCounts::Floor& floor : versions_.Floors()) AppendFloor(floor, summary);
   return summary;
 }
 

@@ -9,13 +9,7 @@
 namespace orrery {
 
 /// Passes the rows that enter a store's engine to the cleanup tasks and the version counts, on leaders and followers
-/// alike. It also keeps a summary of the tasks' key ranges across restarts:
-///
-///   summary := { name:length-prefixed due:outline remembered:outline }
-///   outline := count:varint { begin:length-prefixed end:length-prefixed }
-///
-/// A task that the summary does not name has to read all of its rows once. Each of VersionCounts::Floors has an entry
-/// whose name is "floor:" and the timestamp (u64), and whose `due` is its keys. Nothing suspends.
+/// alike. It also keeps a summary of the tasks' key ranges across restarts (cleanup_summary.h). Nothing suspends.
 class CleanupFeed final : private RowObserver {
  public:
   /// The arguments outlive it. Requires: nobody writes rows of regions after its destruction.

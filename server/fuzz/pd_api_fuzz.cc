@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <tuple>
 
+#include "api/pd/moment.h"
 #include "api/pd/pd_admin_api.h"
 #include "server/store/known_cluster.h"
 
@@ -23,6 +24,13 @@ void FuzzOne(ByteView bytes) {
   if (message.ok()) ORRERY_ASSERT(DecodePd<Message>(EncodePd(*message)).value() == *message);
 }
 
+/// For messages that cannot be compared.
+template <class Message>
+void FuzzEncoding(ByteView bytes) {
+  const Result<Message> message = DecodePd<Message>(bytes);
+  if (message.ok()) ORRERY_ASSERT(EncodePd(DecodePd<Message>(EncodePd(*message)).value()) == EncodePd(*message));
+}
+
 template <class... Messages>
 void FuzzAll(ByteView bytes) {
   (FuzzOne<Messages>(bytes), ...);
@@ -36,7 +44,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const ByteView bytes(reinterpret_cast<const char*>(data), size);
   FuzzAll<StoreReport, RegionReport, std::optional<Instruction>, StoreOrders, PdOverview, RegionWish, uint64_t,
           OperatorList, Sentences, StoreDetail, GcOverview, ServiceOrder, KeyspaceOverview, KeyspaceList,
-          KeyspaceDeletions>(bytes);
+          KeyspaceDeletions, Moment>(bytes);
+  FuzzEncoding<MomentVerdict>(bytes);
+  FuzzEncoding<KeyspaceLives>(bytes);
+  FuzzEncoding<KeyspaceHistory>(bytes);
   std::ignore = DecodePd<Registration>(bytes).ok();
   std::ignore = DecodePd<TakeRequest>(bytes).ok();
   const Result<KnownCluster> known = DecodeKnownCluster(bytes);

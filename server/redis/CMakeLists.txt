@@ -68,4 +68,6 @@ foreach(part IN ITEMS field_expiry functions groups lua members topology)
     SOURCES testing/${part}_test.cc testing/service_fixture.cc
     LIBRARIES ${test_libraries})
 endforeach()
-orrery_fuzz_target(orrery_redis_payload_fuzz SOURCE testing/payload_fuzz.cc LIBRARIES orrery_redis orrery_resp_client)
+foreach(name IN ITEMS commands forwarded_work payload)
+  orrery_fuzz_target(orrery_redis_${name}_fuzz SOURCE testing/${name}_fuzz.cc LIBRARIES orrery_redis orrery_resp_client)
+endforeach()

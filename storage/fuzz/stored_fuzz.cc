@@ -1,8 +1,10 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "storage/journal/deferred_rows.h"
 #include "storage/key_codec.h"
 #include "storage/pending_import.h"
+#include "storage/rocks/table_summary.h"
 #include "storage/snapshot_chunk.h"
 #include "storage/store_ident.h"
 #include "storage/wal/wal_check.h"
@@ -73,6 +75,23 @@ void Fuzz(uint8_t which, ByteView data) {
   }
 }
 
+void FuzzTableSummary(ByteView data) {
+  rocksdb::UserCollectedProperties properties;
+  for (const char* name : {"orrery.newest", "orrery.samples", "orrery.blob_bytes"}) properties[name] = data;
+  NewestIn(properties);
+  BlobBytesIn(properties, "c", "x");
+  std::vector<RowSample> samples;
+  AddSamples(properties, {.family = ColumnFamily::kData, .begin = "c", .end = "x"}, samples);
+  for (const RowSample& sample : samples) ORRERY_ASSERT(sample.last >= "c" && sample.last < "x");
+}
+
+void FuzzDeferredKey(ByteView key) {
+  for (const ColumnFamily family : {ColumnFamily::kRaft, ColumnFamily::kMeta}) {
+    const std::optional<journal::DeferredRow> row = journal::DeferredRow::Of(family, key);
+    ORRERY_ASSERT(!row || (row->Key() == key && row->family() == family));
+  }
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -80,6 +99,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   // Raw bytes as they come, and behind a checksum that is right.
   const ByteView bytes(reinterpret_cast<const char*>(data) + 1, size - 1);
   Fuzz(data[0], bytes);
+  FuzzTableSummary(bytes);
+  FuzzDeferredKey(bytes);
   orrery::DecodeStoreIdent(bytes).status().IgnoreError();
   orrery::DecodeSnapshotChunk(bytes).status().IgnoreError();
   orrery::DecodePendingImport(bytes).status().IgnoreError();

@@ -1,7 +1,8 @@
+#include "client/backup/change_log.h"
 #include "client/backup/layers.h"
 #include "client/backup/manifest.h"
 
-// Any bytes as a manifest, with a checksum that fits them, and as a block of rows.
+// Any bytes as a manifest, with a checksum that fits them, as a block of rows, and as stored changes.
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace orrery;
   const ByteView input(reinterpret_cast<const char*>(data), size);
@@ -13,5 +14,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (backup::Summarize({.begin = "", .end = "\xff"}, input).ok()) {
     ORRERY_ASSERT(backup::ApplyLayer(input, backup::Difference(input, "").value()).value().empty());
   }
+  if (const Result<backup::Interval> interval = backup::DecodeInterval(input); interval.ok()) {
+    ORRERY_ASSERT(backup::DecodeInterval(EncodeInterval(*interval)).value() == *interval);
+  }
+  backup::DecodeFeedEvents(input).status().IgnoreError();
   return 0;
 }
