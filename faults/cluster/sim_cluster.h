@@ -128,6 +128,8 @@ class SimCluster {
   bool AllApplied(const Positions& positions) const;
   /// What keeps it from being whole, for reports.
   std::string WhyNotWhole() const;
+  /// Whether each running store has the address of every other one. A store hears of a new one with its next report.
+  bool StoresKnowEachOther() const;
   /// Where things stand still when nothing gets on any more. Looks again after `patience`, so that whoever is about to
   /// follow has followed. The first that holds: "store-down", "no-leader", "installing" (a whole member puts a
   /// snapshot in the place of its state), "member-behind" (one has not applied what somebody knew to be committed),

@@ -1,6 +1,8 @@
 #include <algorithm>
 
 #include "faults/cluster/sim_cluster.h"
+#include "runtime/address_book.h"
+#include "runtime/runtime.h"
 
 // How far the replicas have come, and what holds the cluster up.
 
@@ -21,6 +23,15 @@ std::string SimCluster::WhyNotWhole() const {
     if (machines_.IsSearching(store)) why += " store " + ToString(store) + " has not joined;";
   }
   return why;
+}
+
+bool SimCluster::StoresKnowEachOther() const {
+  std::set<StoreId> running = Holders();
+  std::erase_if(running, [this](StoreId store) { return !Runs(store); });
+  return std::ranges::all_of(running, [&](StoreId store) {
+    const AddressBook& known = world_.RuntimeOf(NodeIdOf(store)).addresses;
+    return std::ranges::all_of(running, [&](StoreId other) { return other == store || known.Find(NodeIdOf(other)); });
+  });
 }
 
 std::vector<RegionId> SimCluster::Regions() const {

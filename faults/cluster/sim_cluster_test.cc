@@ -10,6 +10,7 @@
 #include "faults/inject/fault_executor.h"
 #include "faults/inject/fault_resolver.h"
 #include "faults/scenario/knobs.h"
+#include "runtime/address_book.h"
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 #include "sim/disk/sim_disk.h"
@@ -93,6 +94,19 @@ TEST_CASE("SimCluster: an encrypted cluster is founded by joining, and a lost di
   cluster.machines().PutBack(second, cluster.machines().CopyDisk(StoreId(1)));
   cluster.EnsureUp(second);
   CHECK(cluster.RunChecked(seconds(10), nullptr).value_or(Failure()).outcome == "joining-keeps-place");
+  for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
+}
+
+TEST_CASE("SimCluster: a store that lacks another's address hears of it with its next report") {
+  sim::World world({.choices = {.seed = 2}});
+  SimCluster cluster(world, {.spares = 1, .placement = true, .options = DrawStoreOptions(Random(2), false)});
+  cluster.Initialise();
+  REQUIRE_FALSE(cluster.RunChecked(seconds(5), nullptr));
+  CHECK(cluster.StoresKnowEachOther());
+  world.RunInNode(NodeId(1), [](Runtime& runtime) { runtime.addresses.Remove(NodeId(4)); });
+  CHECK_FALSE(cluster.StoresKnowEachOther());
+  REQUIRE_FALSE(cluster.RunChecked(seconds(2), nullptr));
+  CHECK(cluster.StoresKnowEachOther());
   for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
 }
 

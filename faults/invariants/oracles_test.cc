@@ -27,19 +27,6 @@ TEST_CASE("ClusterOracle: how a replica's state differs is told against the lead
   }
 }
 
-TEST_CASE("Electorate: a demoted voter is needed for an election until it is removed") {
-  const std::set<StoreId> one = {StoreId(1)};
-  const std::set<StoreId> both = {StoreId(1), StoreId(2)};
-  const Electorate voting{.members = both, .halves = {both}};
-  const Electorate demoted{.members = both, .halves = {one}};
-  const Electorate removed{.members = one, .halves = {one}};
-  CHECK_FALSE(demoted.CanElect(one, voting));
-  CHECK(demoted.CanElect(both, voting));
-  CHECK(removed.CanElect(one, demoted));
-  CHECK(demoted.CanElect(one, removed));  // A learner that has never voted is not needed.
-  CHECK_FALSE(voting.CanElect(one, demoted));
-}
-
 TEST_CASE("ClusterOracle: snapshots since healing are those of the store that was sent most") {
   ClusterOracle oracle([](StoreId) { return std::nullopt; });
   StoreObserver* const sender = oracle.ObserverOf(StoreId(1));

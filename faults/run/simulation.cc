@@ -53,6 +53,7 @@ constexpr Duration kInitialisationLimit = seconds(180);
 constexpr Duration kDrainLimit = seconds(120);
 constexpr Duration kComparePatience = seconds(60);
 constexpr Duration kStandstillPatience = seconds(5);
+constexpr Duration kIntroductionLimit = seconds(3);
 /// Once nothing fails any more, a store that lags needs a snapshot, and another if the first was given up or its log
 /// cut meanwhile; whoever needs this many never comes to follow by the log.
 constexpr uint64_t kSnapshotsMax = 20;
@@ -239,7 +240,12 @@ class Simulation {
     if (!await([this] { return executor_.regions().idle() && cluster_.Whole(); })) return false;
     if (!Progressed(phases_.RunHealed(), "settle", "the phase ended early") || Broken()) return false;
     clients_.Stop();
-    return await([this] { return clients_.operations_under_way() == 0 && cluster_.Whole(); });
+    if (!await([this] { return clients_.operations_under_way() == 0 && cluster_.Whole(); })) return false;
+    // A store that has just joined misses the others' Redis messages for about a second. After that the final checks
+    // require them, so running out of time excuses nothing.
+    const auto is_known = [this] { return Broken() || cluster_.StoresKnowEachOther(); };
+    if (plan_.shape.placement) world_.RunUntil(is_known, kIntroductionLimit);
+    return !Broken();
   }
 
   /// Everybody follows by the log while clients write: all that was committed when this began is applied everywhere,
