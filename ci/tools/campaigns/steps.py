@@ -23,11 +23,13 @@ KNOWN_FAILURES = ("--known-failures", ROOT / "faults" / "known_failures.toml")
 VERDICTS = (0, *range(10, 17))  # Any other exit code means that orrery-sim has refused its input, or has died.
 
 
-def campaign_options(minutes: float, shrink_minutes: float, seeds: int) -> list[object]:
-    """Of the project's own campaigns. One seed in ten runs in two processes with different memory. `seeds` 0 is no limit."""
+def campaign_options(minutes: float, seeds: int) -> list[object]:
+    """Of the project's own campaigns. One seed in ten runs in two processes with different memory. `seeds` 0 is no limit.
+
+    A tenth of the minutes is kept for shrinking, and a twentieth for the last seeds and the reports."""
     shares = ",".join(f"{name}:{weight}" for name, weight in mix.weights(scenario_names()).items())
     return ["--scenarios", shares, "--scenarios-dir", ROOT / "workloads" / "scenarios", *KNOWN_FAILURES, "--jobs", CPUS,
-            "--minutes", f"{minutes:.2f}", "--shrink-minutes", f"{shrink_minutes:.2f}", "--double-run-every", 10,
+            "--minutes", f"{0.85 * minutes:.2f}", "--shrink-minutes", f"{0.1 * minutes:.2f}", "--double-run-every", 10,
             "--seeds", seeds]
 
 
@@ -64,10 +66,10 @@ def prepare(arguments: argparse.Namespace) -> int:
 
 
 def shard(arguments: argparse.Namespace) -> int:
-    """Failures are left for `merge` to judge. A tenth of the time is kept for shrinking, and a twentieth for the last seeds."""
+    """Failures are left for `merge` to judge."""
     out = SHARDS / arguments.shard.partition("/")[0]
     # `prepare` has refused a history that is missing by mistake.
-    simulator("campaign", *campaign_options(0.85 * arguments.minutes, 0.1 * arguments.minutes, arguments.seeds),
+    simulator("campaign", *campaign_options(arguments.minutes, arguments.seeds),
               "--run", arguments.run, "--shard", arguments.shard, "--history", INPUT / "history", "--new-history", "--out", out)
     return 0
 

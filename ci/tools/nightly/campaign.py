@@ -22,7 +22,7 @@ def campaign(seconds: float, seed: int, seeds: int = 0) -> str:
     """The history is in LEDGER. It begins anew with the build folder, as the record of stages does."""
     first = mix.first_seed(seed)
     out = logs.FOLDER / "campaign"
-    command = [program("orrery-sim"), "campaign", *campaign_options(seconds / 60, seconds / 240, seeds), "--first-seed", first,
+    command = [program("orrery-sim"), "campaign", *campaign_options(seconds / 60, seeds), "--first-seed", first,
                "--out", out, "--history", LEDGER, "--new-history", *(["--repository", ROOT] if (ROOT / ".git").exists() else [])]
     code = logs.begin(command, LOG, ERRORS).wait()
     if code != 0:

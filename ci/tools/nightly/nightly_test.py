@@ -4,6 +4,7 @@ import contextlib
 import io
 import json
 import pathlib
+import re
 import tempfile
 import unittest
 from unittest import mock
@@ -180,6 +181,12 @@ class Campaign(Folder):
         with self.assertRaises(Failure) as failed:
             self.campaign(script)
         return str(failed.exception)
+
+    def test_seeds_and_shrinking_together_end_before_the_stage_does(self):
+        self.campaign('echo "$@"')
+        minutes = [float(amount) for amount in re.findall(r"minutes (\S+)", logs.read(campaign.LOG))]
+        self.assertEqual(len(minutes), 2)
+        self.assertLess(sum(minutes), 1)
 
     def test_seeds_are_counted_by_what_became_of_them(self):
         green = {"outcome": "ok", "exit_code": 0, "double_run": "equal"}

@@ -303,9 +303,7 @@ def stages(commit: str, day: int, seed: int, seeds: int) -> list[Stage]:
         Stage("soak", 60, 5, lambda turn: soak(turn.seconds, seed)),
         Stage("models", 90, 5, lambda turn: models(turn.seconds, day)),
         Stage("decisions", 20, 5, lambda turn: decisions(turn.seconds, seed)),
-        # It ends early by a twentieth: seeds that have begun, and the reports, take some time more.
-        Stage("campaign", 300, 35, lambda turn: campaign.campaign(0.95 * turn.seconds, seed, seeds), endless=True,
-              note=campaign.note),
+        Stage("campaign", 300, 35, lambda turn: campaign.campaign(turn.seconds, seed, seeds), endless=True, note=campaign.note),
         Stage("tests", 2100, 0, lambda _: tests(), build_tests, done_elsewhere=lambda: tests_passed_on(commit)),
         Stage("regressions", 90, 5, lambda turn: replay_regressions(turn.seconds, day), build_regressions),
         Stage("mutants", 60, 10, lambda turn: hunt_mutants(turn.seconds, day),
