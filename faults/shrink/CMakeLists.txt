@@ -4,7 +4,7 @@ orrery_library(orrery_shrink
   SOURCES candidate_judge.cc capsule_edit.cc capsule_shrinker.cc delta_debug.cc patience.cc
     plainer.cc process_runner.cc random_cuts.cc seed_search.cc settings.cc shrink_job.cc shrink_summary.cc
     story.cc story_focus.cc story_names.cc tried_log.cc
-  LIBRARIES orrery_capsule orrery_key_text orrery_process orrery_timeline nlohmann_json::nlohmann_json)
+  LIBRARIES orrery_capsule orrery_faults orrery_key_text orrery_process orrery_timeline nlohmann_json::nlohmann_json)
 orrery_test(orrery_shrink_test
   SOURCES candidate_judge_test.cc capsule_edit_test.cc capsule_shrinker_test.cc delta_debug_test.cc plainer_test.cc
     process_runner_test.cc random_cuts_test.cc seed_search_test.cc shrink_summary_test.cc story_test.cc
