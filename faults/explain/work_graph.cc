@@ -67,7 +67,8 @@ class WorkParser {
     } else if (verb == "serve") {
       const uint64_t id = TakeNumber(text);
       graph_.tasks[running_ = number] = {.role = "a request", .began = now_};
-      if (Step* const call = CallWithId(id)) {
+      // The caller too has the lower number.
+      if (Step* const call = CallWithId(id); call != nullptr && call->task < number) {
         graph_.tasks[number].call = calls_[id];
         call->arrived = std::min(call->arrived, now_);
       }
