@@ -84,7 +84,7 @@ struct ShardRecord {
 std::string FormatShardRecord(const ShardRecord& shard);
 /// Reads shard.json in `folder`. kNotFound if there is none; kCorruption or kVersionMismatch name the file and the key.
 Result<ShardRecord> ReadShardRecord(const std::string& folder);
-/// The same for the content of that file.
+/// Parses the content of the shard.json in `folder`, with the errors of ReadShardRecord. Pure.
 Result<ShardRecord> ParseShardRecord(std::string_view text, const std::string& folder);
 
 }  // namespace orrery::faults

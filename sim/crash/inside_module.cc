@@ -32,7 +32,7 @@ struct ProcessWatch {
 
 InsideModule::InsideModule(std::string_view name, Code code)
     : name_(name), code_(code), fiber_(Fiber::Current()), older_(newest_boundary) {
-  thread_local const ProcessWatch watch;  // lint: allow(global) exit() destroys it before all static objects
+  thread_local const ProcessWatch watch;  // lint: allow(thread_local) exit() destroys it before static objects
   std::atomic_signal_fence(std::memory_order_seq_cst);
   newest_boundary = this;
 }
