@@ -23,7 +23,11 @@ void ForbidInModule(const char* function) {
 /// either, a run would not have exactly one report.
 struct ProcessWatch {
   ProcessWatch() {
-    pthread_atfork([] { ForbidInModule("fork"); }, nullptr, nullptr);
+    // While it is loaded, a module may use the operating system.
+    const auto before_fork = [] {
+      if (orrery_sim_inside_node > 0) ForbidInModule("fork");
+    };
+    pthread_atfork(before_fork, nullptr, nullptr);
   }
   ~ProcessWatch() { ForbidInModule("exit"); }
 };
