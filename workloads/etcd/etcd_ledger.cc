@@ -127,7 +127,7 @@ bool EtcdLedger::MayLack(int64_t revision) const {
   const auto next = known_.lower_bound(revision);
   const int64_t bound = (next == known_.end() ? highest_ : next->first) + 1;
   const int64_t last_end = bound - bound % EtcdRevisionAt(1);
-  return MayEndJump(last_end) && last_end > revision + 1;
+  return MayEndJump(last_end) && last_end - 1 > revision;
 }
 
 bool EtcdLedger::MayBeCompactedTwice(int64_t revision) const {

@@ -94,6 +94,7 @@ TEST_CASE_FIXTURE(OneEtcdKey,
   REQUIRE(ledger.NoteReply(0, after_jump + 5).ok());
   CHECK(ledger.MayLack(after_jump - 2));
   CHECK_FALSE(ledger.MayLack(after_jump - 1));
+  CHECK_FALSE(ledger.MayLack(INT64_MAX));
   CHECK_FALSE(ledger.MayLack(2));
   CHECK(ledger.MayCancelWatcher(after_jump));
 }

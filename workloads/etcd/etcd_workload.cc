@@ -149,17 +149,20 @@ bool EtcdWorkload::MayHaveForgottenUpTo(const ClusterObserver& cluster, int64_t 
   return ShorteningsOfHistory(cluster) > shortenings_ || revision <= shortened_by_;
 }
 
+bool EtcdWorkload::MayLack(const ClusterObserver& cluster, int64_t revision) const {
+  return ledger_.MayLack(revision) || (revision < INT64_MAX && MayHaveForgottenUpTo(cluster, revision + 1));
+}
+
 /// Each request has the time of one attempt.
 Status EtcdWorkload::RunEpisode(const Attempt& attempt) {
   Step& step = attempt.step;
   Clock& clock = step.client.runtime.clock;
-  EtcdEpisode::Access access{
-      .call = [&](const char* method, const auto& request,
-                  auto& response) { return Call(attempt.Renewed(), method, request, response); },
-      .read = [&](int64_t revision) { return Read(attempt.Renewed(), revision); },
-      .may_lack = [&](int64_t at) { return ledger_.MayLack(at) || MayHaveForgottenUpTo(step.cluster, at + 1); },
-      .now = [&clock] { return clock.Now(); },
-      .probes = &step.client.runtime.probes};
+  EtcdEpisode::Access access{.call = [&](const char* method, const auto& request,
+                                         auto& response) { return Call(attempt.Renewed(), method, request, response); },
+                             .read = [&](int64_t revision) { return Read(attempt.Renewed(), revision); },
+                             .may_lack = [&](int64_t at) { return MayLack(step.cluster, at); },
+                             .now = [&clock] { return clock.Now(); },
+                             .probes = &step.client.runtime.probes};
   if (!options().key_prefix.empty()) rare_lease_ids_.clear();  // They are the first instance's.
   const Bytes prefix = options().key_prefix + Bytes(EtcdLedger::kGenerated) + attempt.value + "/";
   // On a slow cluster it keeps enough time to end.
@@ -176,8 +179,7 @@ Result<int64_t> EtcdWorkload::Read(const Attempt& attempt, int64_t revision) {
   request.set_revision(revision);
   const bool must_be_refused = revision != 0 && revision < compacted_;
   const auto answer = Call<etcdserverpb::RangeResponse>(attempt, "KV/Range", request);
-  if (IsRefusal(answer.status(), "has been compacted") && revision != 0 &&
-      (ledger_.MayLack(revision) || MayHaveForgottenUpTo(attempt.step.cluster, revision + 1))) {
+  if (IsRefusal(answer.status(), "has been compacted") && revision != 0 && MayLack(attempt.step.cluster, revision)) {
     return attempt.step.client.Explain(RefusalCause::kTooOld, answer.status());
   }
   ORRERY_RETURN_IF_ERROR(answer.status());

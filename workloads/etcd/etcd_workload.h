@@ -89,6 +89,8 @@ class EtcdWorkload final : public AdminWorkload {
   /// No length of the history is promised, and the simulator shortens it at times: whether it may have compacted at
   /// `revision` or later.
   bool MayHaveForgottenUpTo(const ClusterObserver& cluster, int64_t revision) const;
+  /// Whether a read at `revision` may be refused as compacted, for that reason or for one that the ledger knows.
+  bool MayLack(const ClusterObserver& cluster, int64_t revision) const;
 
   Bytes KeyOf(uint64_t number) const { return options().key_prefix + "k" + std::to_string(number); }
   Bytes LeasedKeyOf(int64_t lease) const { return options().key_prefix + "l" + std::to_string(lease); }
