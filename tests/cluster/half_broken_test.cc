@@ -4,6 +4,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "server/node/store_services.h"
 #include "server/node_layers.h"
+#include "storage/store_directory.h"
 #include "tests/cluster/ailing_cluster.h"
 
 // Bad links, slow stores and stuck regions that do not heal, and what the cluster says of them. Times are simulated.
