@@ -43,6 +43,9 @@ std::string_view WorldFaultName(WorldFault fault);
 
 using WorldFaultCounts = std::array<uint64_t, kWorldFaultCount>;
 
+/// What a trace says when a node loses its disk.
+inline constexpr std::string_view kWipeText = "wipe the disk";
+
 enum class CrashKind : uint8_t {
   kProcessKill,  ///< The page cache survives; peers are told at once.
   kPowerLoss,    ///< Unsynced data is lost; peers notice by silence or by the next boot.

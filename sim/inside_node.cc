@@ -1,5 +1,7 @@
 #include "sim/inside_node.h"
 
+#include "runtime/base/assert.h"
+
 extern "C" {
 int orrery_sim_inside_node = 0;
 }
@@ -9,6 +11,11 @@ namespace {
 NodeContext* current_context = nullptr;
 uint64_t turns_begun = 0;  // lint: allow(global) the watchdog's signal handler reads it
 }  // namespace
+
+void ReportForbiddenCall(const char* function) {
+  orrery_sim_inside_node = 0;  // What follows may use the operating system.
+  AssertionFailed(kStaysOffTheSystem, function, __FILE__, __LINE__);
+}
 
 InsideNode::InsideNode(NodeContext* context) : outer_(current_context) {
   current_context = context;

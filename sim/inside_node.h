@@ -9,6 +9,9 @@ namespace orrery::sim {
 /// The condition of the assertion that fails when node code calls the operating system. Its detail names the function.
 inline constexpr std::string_view kStaysOffTheSystem = "node code stays off the operating system";
 
+/// Ends the run, because node code or a module has called `function` of the operating system.
+[[noreturn]] void ReportForbiddenCall(const char* function);
+
 /// What a report says about the node whose code runs. Implemented by the World.
 class NodeContext {
  public:

@@ -118,7 +118,7 @@ void World::RequestStop(NodeId node) {
 void World::WipeDisk(NodeId node) {
   SimNode& machine = Find(*core_, node);
   core_->Record(EventKind::kFault, machine.actor(), Hash64("wipe"));
-  core_->TraceEvent(EventKind::kFault, machine.actor(), "wipe the disk");
+  core_->TraceEvent(EventKind::kFault, machine.actor(), kWipeText);
   machine.Wipe();
 }
 void World::Pause(NodeId node) {

@@ -10,9 +10,6 @@
 
 #include "sim/crash/call_stack.h"
 
-// The linker's mark of the program's first byte.
-extern "C" const char __executable_start[];  // NOLINT(bugprone-reserved-identifier)
-
 namespace orrery::faults {
 namespace {
 
@@ -43,7 +40,7 @@ std::vector<uintptr_t> AddressesIn(const std::string& line) {
   std::string word;
   if (!(words >> word) || word != "at") return addresses;
   while (words >> word && word.starts_with("0x")) {
-    addresses.push_back(reinterpret_cast<uintptr_t>(__executable_start) + std::strtoull(word.c_str(), nullptr, 16));
+    addresses.push_back(sim::AddressInProgram(std::strtoull(word.c_str(), nullptr, 16)));
   }
   return addresses;
 }

@@ -8,6 +8,7 @@
 
 #include "faults/explain/excerpt.h"
 #include "faults/shrink/story_names.h"
+#include "sim/faults.h"
 
 namespace orrery::faults {
 namespace {
@@ -140,7 +141,7 @@ class Explainer {
     std::map<std::string, size_t> last_by_lane;
     for (size_t i = 0; i < timeline_.violation.value_or(0); ++i) {
       const TimelineEvent& event = timeline_.events[i];
-      if (event.text == "wipe the disk" && subject_.lanes.contains(event.lane)) last_by_lane[event.lane] = i;
+      if (event.text == sim::kWipeText && subject_.lanes.contains(event.lane)) last_by_lane[event.lane] = i;
     }
     if (!last_by_lane.empty())
       text_ += "\nBefore that, a store that the witness names began again with an empty disk:\n";

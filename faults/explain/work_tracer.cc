@@ -3,15 +3,14 @@
 #include <execinfo.h>
 #include <fmt/core.h>
 
+#include <optional>
 #include <utility>
 
 #include "runtime/base/random.h"
 #include "runtime/fiber/fiber.h"
+#include "sim/crash/call_stack.h"
 #include "sim/heap_account.h"
 #include "sim/inside_node.h"
-
-// The linker's marks of the program's first byte and of the end of its code.
-extern "C" const char __executable_start[], etext[];  // NOLINT(bugprone-reserved-identifier)
 
 namespace orrery::faults {
 namespace {
@@ -29,12 +28,11 @@ std::string FramesText() {
   constexpr int kFramesMax = 24;
   void* frames[kFramesMax];
   const int count = backtrace(frames, kFramesMax);
-  const auto begin = reinterpret_cast<uintptr_t>(__executable_start);
   std::string text;
   for (int i = 0; i < count; ++i) {
     // A return address belongs to the instruction after the call.
-    const uintptr_t at = reinterpret_cast<uintptr_t>(frames[i]) - 1;
-    if (at >= begin && at < reinterpret_cast<uintptr_t>(etext)) text += fmt::format(" {:#x}", at - begin);
+    const std::optional<uintptr_t> offset = sim::OffsetInProgram(reinterpret_cast<uintptr_t>(frames[i]) - 1);
+    if (offset) text += fmt::format(" {:#x}", *offset);
   }
   return text;
 }

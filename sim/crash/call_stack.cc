@@ -10,6 +10,9 @@
 #include <map>
 #include <memory>
 
+// The linker's marks of the program's first byte and of the end of its code.
+extern "C" const char __executable_start[], etext[];  // NOLINT(bugprone-reserved-identifier)
+
 namespace orrery::sim {
 namespace {
 
@@ -21,9 +24,9 @@ constexpr std::string_view kSystemObjects[] = {"libc.so",  "libm.so",    "libstd
 constexpr std::string_view kSystemFunctions[] = {"std::", "__", "fmt::", "boost::", "operator"};
 /// Functions that many callers fail in, each for a reason of its own.
 constexpr std::string_view kHelperFunctions[] = {
-    "orrery::AssertionFailed", "orrery::Result::",    "orrery::Status::",         "orrery::Fiber::",
-    "orrery::Scheduler::",     "orrery::WaitQueue::", "orrery::Cancelled::",      "orrery::FunctionRef::",
-    "orrery::Callback::",      "orrery::Condition::", "orrery::sim::ReportCrash", "orrery::sim::NoteTermination",
+    "orrery::AssertionFailed", "orrery::Result::",    "orrery::Status::",    "orrery::Fiber::",
+    "orrery::Scheduler::",     "orrery::WaitQueue::", "orrery::Cancelled::", "orrery::FunctionRef::",
+    "orrery::Callback::",      "orrery::Condition::", "orrery::sim::Report", "orrery::sim::NoteTermination",
     "orrery::sim::Watchdog"};
 constexpr std::string_view kReportingFiles[] = {
     "call_stack.cc:", "crash_report.cc:", "watchdog.cc:", "os_interposer.cc:", "hooks.cc:"};
@@ -123,6 +126,15 @@ std::vector<std::vector<StackFrame>> FramesAtEach(std::span<const uintptr_t> add
   backtrace_state* const state = backtrace_create_state("/proc/self/exe", 0, IgnoreBacktraceError, nullptr);
   for (size_t i = 0; state != nullptr && i < addresses.size(); ++i) frames[i] = FramesAt(state, addresses[i]);
   return frames;
+}
+
+std::optional<uintptr_t> OffsetInProgram(uintptr_t address) {
+  if (address < AddressInProgram(0) || address >= reinterpret_cast<uintptr_t>(etext)) return std::nullopt;
+  return address - AddressInProgram(0);
+}
+
+uintptr_t AddressInProgram(uintptr_t offset) {
+  return reinterpret_cast<uintptr_t>(__executable_start) + offset;
 }
 
 CallStack& LastThrowOfModule() {

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -41,6 +42,12 @@ class CallStack {
 
 /// The frames at each address of this process, the innermost first. It has the same needs as CallStack::Frames.
 std::vector<std::vector<StackFrame>> FramesAtEach(std::span<const uintptr_t> addresses);
+
+/// The distance in bytes of an address from the program's first byte, which is the same in every process. Nothing if
+/// the address is outside the program's code, for example in a shared library.
+std::optional<uintptr_t> OffsetInProgram(uintptr_t address);
+/// The inverse of OffsetInProgram.
+uintptr_t AddressInProgram(uintptr_t offset);
 
 /// Where a module's code last threw an exception. Empty in a build with a sanitizer.
 CallStack& LastThrowOfModule();

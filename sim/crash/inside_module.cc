@@ -4,7 +4,6 @@
 
 #include <atomic>
 
-#include "runtime/base/assert.h"
 #include "runtime/fiber/fiber.h"
 #include "sim/inside_node.h"
 
@@ -14,9 +13,7 @@ namespace {
 InsideModule* newest_boundary = nullptr;  // lint: allow(global) signal handlers must find it
 
 void ForbidInModule(const char* function) {
-  if (InsideModule::Current() == nullptr) return;
-  orrery_sim_inside_node = 0;  // What follows may use the operating system.
-  AssertionFailed(kStaysOffTheSystem, function, __FILE__, __LINE__);
+  if (InsideModule::Current() != nullptr) ReportForbiddenCall(function);
 }
 
 /// Notices exit() and fork() also if the C library calls them, which no replacement of those functions sees. After

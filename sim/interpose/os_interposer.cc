@@ -59,18 +59,13 @@ namespace {
 const char* self_check_last = nullptr;
 bool self_check = false;
 
-[[noreturn]] __attribute__((noinline)) void Forbidden(const char* function) {
-  orrery_sim_inside_node = 0;  // What follows may use the operating system.
-  orrery::AssertionFailed(orrery::sim::kStaysOffTheSystem, function, __FILE__, __LINE__);
-}
-
 inline void Guard(const char* function) {
   if (self_check) [[unlikely]] {
     self_check_last = function;
     return;
   }
   if (orrery_sim_inside_node > 0) [[unlikely]]
-    Forbidden(function);
+    orrery::sim::ReportForbiddenCall(function);
 }
 
 /// libc's own definition.
@@ -81,7 +76,7 @@ Function Next(const char* name) {
 
 /// A run that a module ends would have no report, and perhaps the exit code of a success.
 [[noreturn]] void EndProcessBy(const char* function, int code) {
-  if (orrery::sim::InsideModule::Current() != nullptr) Forbidden(function);
+  if (orrery::sim::InsideModule::Current() != nullptr) orrery::sim::ReportForbiddenCall(function);
   Next<void (*)(int)>(function)(code);
   __builtin_unreachable();
 }
@@ -259,7 +254,7 @@ void exit(int code) noexcept {
   EndProcessBy("exit", code);
 }
 void pthread_exit(void* result) {
-  if (orrery::sim::InsideModule::Current() != nullptr) Forbidden("pthread_exit");
+  if (orrery::sim::InsideModule::Current() != nullptr) orrery::sim::ReportForbiddenCall("pthread_exit");
   Next<void (*)(void*)>("pthread_exit")(result);
   __builtin_unreachable();
 }

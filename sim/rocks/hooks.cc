@@ -78,7 +78,7 @@ extern "C" int pthread_cond_clockwait(pthread_cond_t* condition, pthread_mutex_t
 extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attributes, void* (*start)(void*),
                               void* argument) {
   if (SimEnv::Current() != nullptr || hook_state().threads_forbidden) {
-    orrery::AssertionFailed(orrery::sim::kStaysOffTheSystem, "pthread_create", __FILE__, __LINE__);
+    orrery::sim::ReportForbiddenCall("pthread_create");
   }
   static const auto original =
       Original<int (*)(pthread_t*, const pthread_attr_t*, void* (*)(void*), void*)>("pthread_create");
