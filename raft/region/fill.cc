@@ -17,12 +17,17 @@ Bytes FillMarkKey(RegionId region) {
   return MachineKey(region, "~fill");
 }
 
+Result<KeySpan> DecodeFillMark(ByteView value) {
+  Decoder decoder(value);
+  KeySpan keys{.begin = Bytes(decoder.LengthPrefixed()), .end = Bytes(decoder.LengthPrefixed())};
+  ORRERY_RETURN_IF_ERROR(decoder.Finish("mark of a fill"));
+  return keys;
+}
+
 Result<std::optional<KeySpan>> ReadFillMark(EngineReader& engine, RegionId region) {
   ORRERY_ASSIGN_OR_RETURN(const std::optional<Bytes> row, engine.Get(ColumnFamily::kMeta, FillMarkKey(region)));
   if (!row) return std::optional<KeySpan>();
-  Decoder decoder(*row);
-  KeySpan keys{.begin = Bytes(decoder.LengthPrefixed()), .end = Bytes(decoder.LengthPrefixed())};
-  ORRERY_RETURN_IF_ERROR(decoder.Finish("mark of a fill"));
+  ORRERY_ASSIGN_OR_RETURN(KeySpan keys, DecodeFillMark(*row));
   return std::optional(std::move(keys));
 }
 

@@ -28,6 +28,8 @@ struct FillState {
 
 /// Returns the key of a region's mark. It is a row of the state machine, so a snapshot carries or replaces it.
 Bytes FillMarkKey(RegionId region);
+/// Returns the keys in the value of a mark. Fails with kCorruption.
+Result<KeySpan> DecodeFillMark(ByteView value);
 /// Returns the keys of the region's unsealed rows, or nullopt if it has none. Fails with kCorruption. Suspends.
 Result<std::optional<KeySpan>> ReadFillMark(EngineReader& engine, RegionId region);
 /// Returns whether `entry` seals the rows that were imported after the entry before it.

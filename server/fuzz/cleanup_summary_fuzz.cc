@@ -1,7 +1,8 @@
-// libFuzzer target: the summary of cleanup that a store reads when it starts.
+// libFuzzer target: what a store reads when it starts: the summary of cleanup, and the progress of its scrub.
 
 #include "runtime/base/assert.h"
 #include "server/cleanup/cleanup_summary.h"
+#include "server/store/damage/scrubber.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace orrery;
@@ -16,5 +17,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     if (floor.keys.begin < floor.keys.end) AppendFloor(floor, again);
   }
   ORRERY_ASSERT(FindOutlines(again, "versions").due.size() == due.spans().size());
+  Scrubber::Progress progress;
+  progress.Decode(summary);
+  ORRERY_ASSERT(progress.spent + progress.last_pass >= progress.spent);
   return 0;
 }

@@ -20,7 +20,8 @@ orrery_library(orrery_redis
     cluster/cluster_changes.cc
     cluster/cluster_storage.cc cluster/cluster_transaction.cc cluster/forward_message.cc cluster/forward_server.cc
     cluster/forwarder.cc cluster/push_follower.cc cluster/push_log.cc cluster/queries.cc cluster/relay.cc
-    cluster/relay_link.cc cluster/relay_message.cc cluster/roster.cc cluster/slot_map.cc commands/cluster_scopes.cc
+    cluster/relay_link.cc cluster/relay_message.cc cluster/roster.cc cluster/slot_map.cc cluster/store_status.cc
+    commands/cluster_scopes.cc
     commands/admin/channel_commands.cc commands/admin/client_command.cc commands/admin/command_command.cc
     commands/admin/info_command.cc commands/admin/monitor.cc commands/admin/server_commands.cc
     commands/admin/session_commands.cc commands/admin/topology_commands.cc commands/arguments.cc
@@ -68,6 +69,6 @@ foreach(part IN ITEMS field_expiry functions groups lua members topology)
     SOURCES testing/${part}_test.cc testing/service_fixture.cc
     LIBRARIES ${test_libraries})
 endforeach()
-foreach(name IN ITEMS commands forwarded_work payload)
+foreach(name IN ITEMS commands forwarded_work other_store payload)
   orrery_fuzz_target(orrery_redis_${name}_fuzz SOURCE testing/${name}_fuzz.cc LIBRARIES orrery_redis orrery_resp_client)
 endforeach()

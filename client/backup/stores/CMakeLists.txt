@@ -15,3 +15,4 @@ target_include_directories(orrery_backup_location SYSTEM PRIVATE ${curl_INCLUDE_
 orrery_test(orrery_backup_location_test
   SOURCES directory_location_test.cc s3/s3_address_test.cc s3/s3_signature_test.cc
   LIBRARIES orrery_backup_location)
+orrery_fuzz_target(orrery_s3_answer_fuzz SOURCE fuzz/s3_answer_fuzz.cc LIBRARIES orrery_backup_location)

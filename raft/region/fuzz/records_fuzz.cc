@@ -1,5 +1,6 @@
 // libFuzzer target: what raft/region stores beside its log.
 
+#include "raft/region/fill.h"
 #include "raft/region/log/group_storage.h"
 #include "raft/region/store/replica_removals.h"
 
@@ -8,5 +9,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   orrery::DecodeApplyRecord(bytes).status().IgnoreError();
   orrery::DecodeRegionRecord(bytes).status().IgnoreError();
   orrery::DecodeTombstone(bytes).status().IgnoreError();
+  orrery::DecodeFillMark(bytes).status().IgnoreError();
   return 0;
 }

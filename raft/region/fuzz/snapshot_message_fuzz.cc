@@ -1,6 +1,7 @@
 // libFuzzer target: messages of Channel::kSnapshot.
 
 #include "raft/core/codec.h"
+#include "raft/region/snapshot/fill_import.h"
 #include "raft/region/snapshot/snapshot_message.h"
 #include "storage/snapshot_chunk.h"
 
@@ -10,6 +11,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (!message.ok()) return 0;
   orrery::raft::DecodeMessage(message.value().install).status().IgnoreError();
   orrery::DecodeSnapshotChunk(message.value().chunk).status().IgnoreError();
+  orrery::FillImport::DecodeLastChunk(message.value().chunk).status().IgnoreError();
   const orrery::Bytes again = orrery::EncodeSnapshotMessage(message.value());
   ORRERY_ASSERT(orrery::DecodeSnapshotMessage(again).ok());
   return 0;

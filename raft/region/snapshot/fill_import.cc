@@ -38,15 +38,20 @@ Bytes FillImport::LastChunk(LogIndex after) {
   return chunk;
 }
 
+Result<LogIndex> FillImport::DecodeLastChunk(ByteView chunk) {
+  Decoder decoder(chunk);
+  const LogIndex after(decoder.Varint());
+  if (decoder.Fixed8() != kFillFamilies) return Status(StatusCode::kCorruption, "fill: a chunk has an unknown family");
+  ORRERY_RETURN_IF_ERROR(decoder.Finish("last chunk of a fill"));
+  return after;
+}
+
 Status FillImport::AddChunk(ByteView chunk) {
   if (chunk.empty() || complete_) return {StatusCode::kCorruption, "fill: a chunk is empty, or follows the last one"};
   const auto family = static_cast<uint8_t>(chunk.back());
-  chunk.remove_suffix(1);
   ++chunks_;
-  if (family < kFillFamilies) return families_.at(family)->AddChunk(chunk);
-  Decoder decoder(chunk);
-  const LogIndex after(decoder.Varint());
-  ORRERY_RETURN_IF_ERROR(decoder.Finish("last chunk of a fill"));
+  if (family < kFillFamilies) return families_.at(family)->AddChunk(chunk.substr(0, chunk.size() - 1));
+  ORRERY_ASSIGN_OR_RETURN(const LogIndex after, DecodeLastChunk(chunk));
   ORRERY_RETURN_IF_ERROR(ImportAfter(after));
   complete_ = true;
   return Status::Ok();

@@ -32,6 +32,8 @@ class FillImport final : public RangeImport {
 
   static Bytes RowsChunk(size_t family, Bytes snapshot_chunk);
   static Bytes LastChunk(LogIndex after);
+  /// The inverse of LastChunk. Fails with kCorruption.
+  static Result<LogIndex> DecodeLastChunk(ByteView chunk);
 
   /// The last chunk returns once the replica has the rows durably. It fails with kConflict if the replica cannot import
   /// them after that entry. Suspends.

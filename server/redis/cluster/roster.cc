@@ -9,7 +9,6 @@
 #include "api/protocol/stall_watch.h"
 #include "client/caller.h"
 #include "runtime/address_book.h"
-#include "runtime/base/hex.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
@@ -18,6 +17,7 @@
 #include "runtime/wall_ms.h"
 #include "server/redis/cluster/queries.h"
 #include "server/redis/cluster/store_state.h"
+#include "server/redis/cluster/store_status.h"
 
 namespace orrery {
 namespace {
@@ -35,26 +35,6 @@ constexpr size_t kAnswersMax = 1024;
 /// Whether the store itself has answered, perhaps with an error.
 bool IsStoresAnswer(const Status& outcome) {
   return outcome.ok() || outcome.code() == StatusCode::kCorruption || outcome.code() == StatusCode::kVersionMismatch;
-}
-
-/// Earlier releases refuse a status with further fields, but ignore what follows the port of its address, provided
-/// that it has no colon. So the fields about the cluster address stand there, in hexadecimal.
-std::string ClusterAddressSuffix(const RedisStoreState& shared) {
-  if (shared.cluster_address.empty()) return "";
-  Bytes fields;
-  Encoder(fields).LengthPrefixed(shared.cluster_address).Varint(shared.slots.first).Varint(shared.slots.last);
-  return " " + Hex(fields);
-}
-
-Status ReadClusterAddressSuffix(ByteView address, RedisStore& store) {
-  const size_t space = address.rfind(' ');
-  if (space == ByteView::npos) return Status::Ok();
-  const Bytes fields = FromHex(address.substr(space + 1)).value_or(Bytes());
-  Decoder decoder(fields);
-  store.SetClusterAddress(decoder.LengthPrefixed());
-  store.slots.first = static_cast<uint32_t>(decoder.Varint());
-  store.slots.last = static_cast<uint32_t>(decoder.Varint());
-  return decoder.Finish("Redis store status");
 }
 
 }  // namespace
@@ -89,25 +69,14 @@ uint64_t RedisRoster::Precedence() const {
 }
 
 Bytes RedisRoster::EncodeStatus() const {
-  Bytes bytes;
-  Encoder(bytes).Fixed8(static_cast<uint8_t>(RedisQuery::kStatus)).Fixed8(IsCutOff() ? 0 : 1).Varint(Precedence());
-  Encoder(bytes).LengthPrefixed(shared_.address + ClusterAddressSuffix(shared_));
-  return bytes;
+  return EncodeRedisStatus(shared_, !IsCutOff(), Precedence());
 }
 
 Status RedisRoster::RecordStatus(NodeId from, ByteView status) {
-  Decoder decoder(status);
-  decoder.Fixed8();
-  const bool up = decoder.Fixed8() != 0;
-  const uint64_t precedence = decoder.Varint();
-  const Bytes address(decoder.LengthPrefixed());
-  ORRERY_RETURN_IF_ERROR(decoder.Finish("Redis store status"));
-  RedisStore store = RedisStore::At(from.value(), address, runtime_.addresses.Find(from).value_or(""));
-  ORRERY_RETURN_IF_ERROR(ReadClusterAddressSuffix(address, store));
+  ORRERY_ASSIGN_OR_RETURN(RedisStore store,
+                          DecodeRedisStatus(status, from, runtime_.addresses.Find(from).value_or("")));
   Peer& peer = peers_[from];
   peer.store = std::move(store);
-  peer.store->up = up;
-  peer.store->precedence = precedence;
   peer.reachable = true;
   peer.silent = false;
   return Status::Ok();

@@ -5,9 +5,7 @@
 #include <utility>
 
 #include "server/redis/commands/arguments.h"
-#include "server/redis/commands/shared.h"
-#include "server/redis/data/memory_storage.h"
-#include "server/redis/session/all_commands.h"
+#include "server/redis/testing/memory_server.h"
 
 namespace orrery {
 namespace {
@@ -26,21 +24,14 @@ bool AsksForMuch(const RespCommand& words) {
   });
 }
 
-void RunOneCommand(const RespCommand& words, RedisShared& shared, RedisStorage& storage) {
-  const RedisCommand* const command = shared.commands.Find(words.front());
+void RunOneCommand(const RespCommand& words, testing::RedisMemoryServer& server) {
+  const RedisCommand* const command = server.shared.commands.Find(words.front());
   if (command == nullptr || command->run == nullptr || !command->TakesKeys()) return;
   if ((command->flags & kRedisScript) != 0 || !command->TakesWords(words.size()) || AsksForMuch(words)) return;
   for (const size_t key : command->KeysIn(words)) ORRERY_ASSERT(key < words.size());
-  RedisTransaction transaction(storage, Deadline::Never());
-  RedisChoices choices;
+  RedisTransaction transaction(server.storage, Deadline::Never());
   RespWriter reply;
-  RedisCall call{.command = *command,
-                 .words = words,
-                 .client = 1,
-                 .choices = choices,
-                 .shared = shared,
-                 .transaction = transaction,
-                 .reply = reply};
+  RedisCall call = server.CallOf(words, transaction, reply);
   if (!command->run(call).ok()) return;
   ORRERY_ASSERT(transaction.Commit().ok());
   ORRERY_ASSERT(call.goes_on || reply.out().ends_with("\r\n"));
@@ -51,14 +42,13 @@ void RunOneCommand(const RespCommand& words, RedisShared& shared, RedisStorage& 
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace orrery;
-  RedisShared shared(AllRedisCommands(), Random(1), "", "");
-  RedisMemoryStorage storage;
+  testing::RedisMemoryServer server;
   uint64_t now_ms = 1'000'000;
   RespCommand words(1);
   for (const char c : ByteView(reinterpret_cast<const char*>(data), size)) {
     if (c == '\n') {
-      storage.set_now_ms(now_ms += 1000);
-      RunOneCommand(std::exchange(words, RespCommand(1)), shared, storage);
+      server.storage.set_now_ms(now_ms += 1000);
+      RunOneCommand(std::exchange(words, RespCommand(1)), server);
     } else if (c == ' ') {
       words.emplace_back();
     } else {

@@ -4,14 +4,12 @@
 
 #include <span>
 
-#include "server/redis/commands/shared.h"
-#include "server/redis/data/memory_storage.h"
-#include "server/redis/session/all_commands.h"
+#include "server/redis/testing/memory_server.h"
 
 namespace orrery::testing {
 
 /// A test client that runs Redis commands on a RedisMemoryStorage. Command names must be in lowercase.
-class RedisMemoryClient {
+class RedisMemoryClient : public RedisMemoryServer {
  public:
   /// What is answered. It must not be an error.
   Bytes operator()(const RespCommand& words) {
@@ -24,13 +22,7 @@ class RedisMemoryClient {
     RespWriter reply;
     RedisTransaction transaction(storage, Deadline::Never());
     for (const RespCommand& words : commands) {
-      RedisCall call{.command = *shared.commands.Find(words.front()),
-                     .words = words,
-                     .client = 1,
-                     .choices = choices_,
-                     .shared = shared,
-                     .transaction = transaction,
-                     .reply = reply};
+      RedisCall call = CallOf(words, transaction, reply);
       const size_t savepoint = transaction.Save();
       const size_t begin = reply.size();
       const Status status = call.command.run(call);
@@ -42,13 +34,6 @@ class RedisMemoryClient {
     REQUIRE(transaction.Commit().ok());
     return reply.out();
   }
-
-  RedisMemoryStorage::ScanCost cost;
-  RedisMemoryStorage storage{&cost};
-  RedisShared shared{AllRedisCommands(), Random(1), "", "here"};
-
- private:
-  RedisChoices choices_;
 };
 
 }  // namespace orrery::testing

@@ -1,26 +1,16 @@
 #include "api/protocol/resp/redis_visit.h"
 #include "server/redis/commands/dump/rdb.h"
-#include "server/redis/commands/shared.h"
-#include "server/redis/data/memory_storage.h"
-#include "server/redis/session/all_commands.h"
+#include "server/redis/testing/memory_server.h"
 
 // Any bytes as the value of a payload, with a checksum that fits them. What RESTORE takes, DUMP writes in a form that
 // RESTORE takes too, and that stays the same.
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace orrery;
-  RedisShared shared(AllRedisCommands(), Random(1), "", "");
-  RedisMemoryStorage storage;
-  RedisTransaction transaction(storage, Deadline::Never());
-  RedisChoices choices;
+  testing::RedisMemoryServer server;
+  RedisTransaction transaction(server.storage, Deadline::Never());
   const auto run = [&](const RespCommand& words) -> Result<Bytes> {
     RespWriter reply;
-    RedisCall call{.command = *shared.commands.Find(words.front()),
-                   .words = words,
-                   .client = 1,
-                   .choices = choices,
-                   .shared = shared,
-                   .transaction = transaction,
-                   .reply = reply};
+    RedisCall call = server.CallOf(words, transaction, reply);
     ORRERY_RETURN_IF_ERROR(call.command.run(call));
     return RedisVisit::Parse(reply.out()).text;
   };

@@ -108,15 +108,18 @@ void Scrubber::Advance(Progress& progress, uint64_t number, uint64_t bytes) {
 /// A record that is missing or malformed starts a new pass. Suspends.
 void Scrubber::Load(Progress& progress) {
   const auto stored = parts_.directory.engine().Get(ColumnFamily::kMeta, ScrubProgressKey(progress.kind));
-  if (!stored.ok() || !*stored) return;
-  Decoder in(**stored);
-  const uint64_t below = in.Varint();
-  const uint64_t spent = in.Varint();
-  const uint64_t last_pass = in.Varint();
-  if (!in.ok()) return;
-  progress.below = below;
-  progress.spent = microseconds(spent);
-  progress.last_pass = microseconds(last_pass);
+  if (stored.ok() && *stored) progress.Decode(**stored);
+}
+
+void Scrubber::Progress::Decode(ByteView record) {
+  Decoder in(record);
+  const uint64_t finished_from = in.Varint();
+  const uint64_t spent_micros = in.Varint();
+  const uint64_t last_pass_micros = in.Varint();
+  if (!in.ok() || std::max(spent_micros, last_pass_micros) > MicrosOfPass(Duration::max() / 2)) return;
+  below = finished_from;
+  spent = microseconds(spent_micros);
+  last_pass = microseconds(last_pass_micros);
 }
 
 /// The record is not synced, because losing it only repeats some steps. Suspends.

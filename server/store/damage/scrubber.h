@@ -2,6 +2,7 @@
 
 #include <cstdint>
 
+#include "runtime/base/bytes.h"
 #include "runtime/base/status.h"
 #include "runtime/base/time.h"
 #include "runtime/fiber/task.h"
@@ -36,13 +37,6 @@ class Scrubber {
     GuardedDisk& disk;
   };
 
-  explicit Scrubber(const Parts& parts);
-
-  /// The error of the last attempt to repair the small files; Ok if it left none damaged.
-  const Status& unrepaired() const { return unrepaired_; }
-  void WriteMetrics(MetricsText& text) const;
-
- private:
   /// The state of one kind of pass. The last three fields are stored in the engine.
   struct Progress {
     const char* kind = "";
@@ -52,8 +46,18 @@ class Scrubber {
     uint64_t below = UINT64_MAX;  ///< The pass has finished the files or regions from this number upwards.
     Duration spent = {};          ///< The duration of this pass so far, without the time the store was down.
     Duration last_pass = {};      ///< The duration of the last complete pass; 0 if there was none.
+
+    /// Takes the stored fields from their record. A malformed record changes nothing.
+    void Decode(ByteView record);
   };
 
+  explicit Scrubber(const Parts& parts);
+
+  /// The error of the last attempt to repair the small files; Ok if it left none damaged.
+  const Status& unrepaired() const { return unrepaired_; }
+  void WriteMetrics(MetricsText& text) const;
+
+ private:
   Task Repeat(const char* name, Duration first_after, Progress& progress, void (Scrubber::*pass)());
   void ReadFiles();
   void HashReplicas();

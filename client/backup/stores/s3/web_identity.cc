@@ -49,6 +49,22 @@ bool IsCredential(const std::string& text) {
 
 }  // namespace
 
+Result<AssumedRole> ParseAssumedRole(const S3HttpAnswer& answer, const std::string& token) {
+  pugi::xml_document document;
+  document.load_buffer(answer.body.data(), answer.body.size());  // What does not parse has no fields.
+  const pugi::xml_node fields =
+      document.first_element_by_path("AssumeRoleWithWebIdentityResponse/AssumeRoleWithWebIdentityResult/Credentials");
+  S3Credentials given{.access_key_id = fields.child_value("AccessKeyId"),
+                      .secret_access_key = fields.child_value("SecretAccessKey"),
+                      .session_token = fields.child_value("SessionToken")};
+  const std::optional<std::time_t> expiration = ParseExpiration(fields.child_value("Expiration"));
+  if (answer.status != 200 || !expiration || !IsCredential(given.access_key_id) ||
+      !IsCredential(given.secret_access_key) || !IsCredential(given.session_token)) {
+    return Refusal(answer.status, document.first_element_by_path("ErrorResponse/Error"), token);
+  }
+  return AssumedRole{.credentials = std::move(given), .expires_at = *expiration};
+}
+
 WebIdentityCredentials::WebIdentityCredentials(WebIdentity identity, const std::string& ca_file,
                                                const S3Patience& patience)
     : identity_(std::move(identity)), http_(ca_file, patience) {}
@@ -89,22 +105,11 @@ Status WebIdentityCredentials::Renew() {
   if (answer.code() == StatusCode::kUnknownOutcome)
     return {StatusCode::kUnavailable, std::string(answer.status().message())};
   ORRERY_RETURN_IF_ERROR(answer.status());
-  pugi::xml_document document;
-  document.load_buffer(answer->body.data(), answer->body.size());  // What does not parse has no fields.
-  const pugi::xml_node fields =
-      document.first_element_by_path("AssumeRoleWithWebIdentityResponse/AssumeRoleWithWebIdentityResult/Credentials");
-  S3Credentials given{.access_key_id = fields.child_value("AccessKeyId"),
-                      .secret_access_key = fields.child_value("SecretAccessKey"),
-                      .session_token = fields.child_value("SessionToken")};
-  const std::optional<std::time_t> expiration = ParseExpiration(fields.child_value("Expiration"));
-  if (answer->status != 200 || !expiration || !IsCredential(given.access_key_id) ||
-      !IsCredential(given.secret_access_key) || !IsCredential(given.session_token)) {
-    return Refusal(answer->status, document.first_element_by_path("ErrorResponse/Error"), token);
-  }
+  ORRERY_ASSIGN_OR_RETURN(AssumedRole role, ParseAssumedRole(*answer, token));
   // The lifetime counts by the server's clock, which may differ from this machine's.
   const std::time_t issued = answer->date.value_or(std::chrono::system_clock::to_time_t(asked_at));
-  const std::chrono::seconds lifetime(std::clamp<std::time_t>(*expiration - issued, 0, 86400));
-  credentials_ = std::move(given);
+  const std::chrono::seconds lifetime(std::clamp<std::time_t>(role.expires_at - issued, 0, 86400));
+  credentials_ = std::move(role.credentials);
   renew_at_ = asked_at + lifetime / 2;
   expires_at_ = asked_at + lifetime;
   return Status::Ok();

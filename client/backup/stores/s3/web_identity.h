@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <ctime>
 #include <mutex>
 #include <string>
 
@@ -16,6 +17,16 @@ struct WebIdentity {
   std::string session_name;
   std::string endpoint;  ///< The URL of the service.
 };
+
+/// What a security token service has given.
+struct AssumedRole {
+  S3Credentials credentials;
+  std::time_t expires_at = 0;  ///< By the service's clock, in seconds since 1970.
+};
+
+/// Parses an answer to AssumeRoleWithWebIdentity. It fails as WebIdentityCredentials::Get does, with a message that
+/// does not repeat `token`.
+Result<AssumedRole> ParseAssumedRole(const S3HttpAnswer& answer, const std::string& token);
 
 /// Gets temporary credentials for a web identity, and renews them after half of their lifetime. Thread-safe.
 class WebIdentityCredentials {
