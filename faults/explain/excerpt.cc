@@ -157,6 +157,11 @@ class ExcerptChooser {
       return subject_.lanes.empty() || subject_.lanes.contains(event.lane);
     };
     TakeAround(count_ / 2, 0, of_lane);
+    // A Redis command is in the lane of its client, and names the store by its address.
+    TakeAround(count_ / 2, 0, [&](const TimelineEvent& event) {
+      const auto is_named = [&](const std::string& lane) { return event.text.find(lane + ":") != std::string::npos; };
+      return event.kind == "redis" && std::ranges::any_of(subject_.lanes, is_named);
+    });
     TakeAround(count_ / 2, 0, [&](const TimelineEvent& event) {
       return of_lane(event) && (IsRegionChange(event.kind) || event.kind == "log" || event.kind == "replica");
     });

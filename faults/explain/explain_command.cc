@@ -9,6 +9,7 @@
 #include "faults/explain/debugger.h"
 #include "faults/explain/explanation.h"
 #include "faults/explain/run_source.h"
+#include "faults/explain/witness.h"
 #include "runtime/base/quote.h"
 
 namespace orrery::faults {
@@ -67,8 +68,7 @@ Status RunExplain(ExplainArguments& arguments) {
   arguments.options.command = ExplainCommand(arguments.source);
   ORRERY_ASSIGN_OR_RETURN(Timeline timeline, LoadTimeline(arguments.source));
   // What is missing at the end of a run, such as a notification, may be the work of a loop that is stuck.
-  const bool shows_at_end = timeline.violation && timeline.events[*timeline.violation].kind == "verdict";
-  if ((timeline.is_stall || shows_at_end) && arguments.options.asked.empty()) {
+  if ((timeline.is_stall || ShowsAtEnd(timeline)) && arguments.options.asked.empty()) {
     ORRERY_ASSIGN_OR_RETURN(timeline.waits, LoadWaits(arguments.source, timeline));
   }
   ORRERY_ASSIGN_OR_RETURN(const std::string text, Explain(std::move(timeline), arguments.options));

@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "faults/explain/excerpt.h"
+#include "faults/explain/witness.h"
 #include "faults/shrink/story_names.h"
 #include "sim/faults.h"
 
@@ -104,8 +105,8 @@ class Explainer {
         text_ += "  " + Shown(line) + "\n";
       }
     }
-    const bool at_end = timeline_.events[*timeline_.violation].kind == "verdict";
-    text_ += at_end ? "\nThe failure shows only at the end of the run:\n" : "\nThe invariant was first false here:\n";
+    text_ += ShowsAtEnd(timeline_) ? "\nThe failure shows only at the end of the run:\n"
+                                   : "\nThe invariant was first false here:\n";
     AddEvent(*timeline_.violation);
   }
 

@@ -170,6 +170,26 @@ TEST_CASE("MarkWitness: a wrong final read is dated by its reply") {
   CHECK(timeline.violation == size_t{0});
 }
 
+TEST_CASE("Explain: a failed final check is shown with its Redis commands, not with what happened afterwards") {
+  std::string trace =
+      "1.0 5 redis0/client1 client get key 1 #2: acknowledged\n"
+      "2.0 6 node2/boot2 log info node: store 2 serves\n"
+      "2.1 7 operator/boot1 log debug redis client: PUBLISH \"c\" \"m\" at node1:6379 -> \"1\"\n"
+      "2.2 8 operator/boot1 log debug redis client: PING at node3:6379 -> \"PONG\"\n"
+      "2.3 20 redis0/final final the final reads have ended\n"
+      "2.3 20 bank1/final final the final reads have ended\n";
+  for (int i = 30; i < 130; ++i) trace += fmt::format("9.0 {} node1/boot1 log info scrub: a pass\n", i);
+  Timeline timeline{.words = "redis: no message published at node1:6379 reached node2:6379"};
+  timeline.events = ParseTrace(trace + "9.5 - invariant verdict x\n");
+  MarkWitness(timeline, 20);
+  CHECK(timeline.events[timeline.violation.value()].lane == "redis0/final");
+  const Result<std::string> text = Explain(timeline, {});
+  CHECK(Shows(text, "PUBLISH"));
+  CHECK(Shows(text, "store 2 serves"));
+  CHECK_FALSE(Shows(text, "PING"));
+  CHECK_FALSE(Shows(text, "scrub"));
+}
+
 TEST_CASE("MarkWitness: a client that waits without having named a key is followed itself") {
   Timeline timeline{.words = "w0/client3 has had no success, though store 1 is healthy"};
   timeline.events = ParseTrace(

@@ -212,17 +212,24 @@ bool IsViolationDated(const Timeline& timeline) {
   return DatedViolation(timeline).has_value();
 }
 
+bool ShowsAtEnd(const Timeline& timeline) {
+  if (!timeline.violation) return false;
+  const std::string& kind = timeline.events[*timeline.violation].kind;
+  return kind == "verdict" || kind == "final";
+}
+
 void MarkWitness(Timeline& timeline, uint64_t located) {
   if (timeline.events.empty()) return;
-  timeline.violation =
-      located == 0 ? DatedViolation(timeline) : FindLast(timeline.events, [located](const TimelineEvent& event) {
-        return event.kind == "client" && event.event <= located;
-      });
-  const bool is_dated = timeline.violation.has_value();
-  if (!is_dated) timeline.violation = timeline.events.size() - 1;
+  const std::string workload = timeline.words.substr(0, timeline.words.find(": "));
+  const auto is_judged = [&](const TimelineEvent& event) {
+    return event.event <= located &&
+           (event.kind == "client" || (event.kind == "final" && event.lane.starts_with(workload)));
+  };
+  timeline.violation = located == 0 ? DatedViolation(timeline) : FindLast(timeline.events, is_judged);
+  if (!timeline.violation) timeline.violation = timeline.events.size() - 1;
   // The words of a stall are prose about a client or a phase. They hold no evidence about keys.
   const Named named = timeline.is_stall ? Named() : NamedIn(timeline);
-  if (!is_dated && timeline.words.find("/final") != std::string::npos) {
+  if (ShowsAtEnd(timeline) && timeline.words.find("/final") != std::string::npos) {
     // The final read is no operation of the trace, but its replies are there.
     const Subject readers{.txns = {named.txns.begin(), named.txns.end()}};
     const auto is_read = [&](const TimelineEvent& event) { return event.kind == "reply" && readers.HasTxnOf(event); };

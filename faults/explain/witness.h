@@ -15,6 +15,9 @@ void AddAnswers(Timeline& timeline, const std::map<std::string, std::string>& hi
 /// run that checks the invariant after every operation can.
 bool IsViolationDated(const Timeline& timeline);
 
+/// Whether only the final reads or the end of the run reveal the violation.
+bool ShowsAtEnd(const Timeline& timeline);
+
 /// Fills in `violation`, `anomaly`, `subject` and the events' `witness` of a run that failed, from its `words`.
 /// `located` is the number of the event after which a check first failed; 0 if that is not known.
 void MarkWitness(Timeline& timeline, uint64_t located);

@@ -136,6 +136,10 @@ void ClientRunner::Reconnect(const std::set<StoreId>& avoided) {
   }
 }
 
+void ClientRunner::OnProgressOf(Workload& workload) {
+  if (options_.stop_at.starts_with(std::string(workload.name()) + ":")) check_due_ = &workload;
+}
+
 void ClientRunner::RunClient(ClientHost& node, size_t workload_index, uint32_t index, uint32_t number) {
   const Workload& workload = *workloads_[workload_index];
   const bool ends_with_faults = IsFromModule(workload) || plan_.loses_majority;
@@ -188,7 +192,7 @@ void ClientRunner::RunOperation(ClientHost& node, size_t workload_index, Workloa
   }
   bound_.OnEnd(watched, HasFailed(before, client.stats) || options_.deny_successes);
   --under_way_;
-  if (options_.stop_at.starts_with(std::string(workload.name()) + ":")) check_due_ = &workload;
+  OnProgressOf(workload);
   if (!IsFromModule(workload)) outcomes.End(node, write, before, client);
   const WorkloadStats& stats = workload.stats();
   const std::string words = options_.trace == nullptr ? std::string() : Describe(operation, before, client.stats);

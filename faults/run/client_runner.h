@@ -39,7 +39,9 @@ class ClientRunner {
   void Stop() { is_stopped_ = true; }
   uint32_t operations_under_way() const { return under_way_; }
 
-  /// For SimulationOptions::stop_at: the workload that it names, once after each of its operations; otherwise null.
+  /// An operation or the final reads of `workload` have ended.
+  void OnProgressOf(Workload& workload);
+  /// For SimulationOptions::stop_at: the workload that it names, once after each OnProgressOf; otherwise null.
   Workload* TakeCheckDue() { return std::exchange(check_due_, nullptr); }
 
  private:

@@ -297,6 +297,8 @@ class Simulation {
         const Status status = workloads_[i]->Finish(client, Deadline::After(node.runtime().clock.Now(), limit));
         if (!status.ok() && first_error.ok()) first_error = status;
         ++finished;
+        TraceLine(fmt::format("{}{}/final", workloads_[i]->name(), i), "final", "the final reads have ended");
+        clients_.OnProgressOf(*workloads_[i]);
       });
     }
     const RunOutcome outcome =

@@ -15,7 +15,7 @@ const CATEGORIES = [
   {name: "other", color: "cat-7", kinds: []},
   {name: "requests", color: "muted", kinds: ["request", "reply", "no_reply"]},
   {name: "replicas", color: "cat-1", kinds: ["replica", "raft"]},
-  {name: "operations", color: "cat-0", kinds: ["begin", "client"]},
+  {name: "operations", color: "cat-0", kinds: ["begin", "client", "final"]},
   {name: "locks", color: "cat-2", kinds: ["lock", "unlock"]},
   {name: "writes", color: "ok", kinds: ["commit", "write"]},
   {name: "rollbacks", color: "cat-3", kinds: ["rollback"]},

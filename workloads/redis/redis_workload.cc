@@ -419,6 +419,7 @@ Status RedisWorkload::Finish(WorkloadClient& client, Deadline deadline) {
     if (read.ok() && !earlier_release_) read = ViewAsCluster(client, operation, true, patience);
     read = read.Wrap("reading the final state of the Redis keys");
     Note(read);
+    if (read.code() == StatusCode::kCorruption) return Status::Ok();  // The wrong answer is the verdict.
     if (read.ok() || deadline.PassedAt(client.runtime.clock.Now())) return read;
     client.runtime.scheduler.SleepFor(kSulk);
   }
