@@ -53,6 +53,7 @@ class ExcerptChooser {
       ChooseLanes();
     }
     ChooseDisks();
+    ChooseRestarts();
     ChooseNotes();
     ChooseCauses();
     if (!chosen_.empty()) ChooseContext();
@@ -175,6 +176,15 @@ class ExcerptChooser {
     };
     take(count_ / 3, "disk");
     for (const std::string_view kind : {"disk_error", "lost", "dropped"}) take(count_ / 8, kind);
+  }
+
+  /// The last restart of each of the subject's stores, which the later faults of other stores would crowd out.
+  void ChooseRestarts() {
+    for (const std::string& lane : subject_.lanes) {
+      TakeAround(2, 0, [&](const TimelineEvent& event) {
+        return event.lane == lane && IsFault(event) && event.kind != "disk_error";
+      });
+    }
   }
 
   /// What a module has said during its chosen steps, and just before it reported a violation.

@@ -173,6 +173,7 @@ TEST_CASE("MarkWitness: a wrong final read is dated by its reply") {
 TEST_CASE("Explain: a failed final check is shown with its Redis commands, not with what happened afterwards") {
   std::string trace =
       "1.0 5 redis0/client1 client get key 1 #2: acknowledged\n"
+      "1.5 5 node2/boot2 boot clock 7 s\n"
       "2.0 6 node2/boot2 log info node: store 2 serves\n"
       "2.1 7 operator/boot1 log debug redis client: PUBLISH \"c\" \"m\" at node1:6379 -> \"1\"\n"
       "2.2 8 operator/boot1 log debug redis client: PING at node3:6379 -> \"PONG\"\n"
@@ -186,6 +187,7 @@ TEST_CASE("Explain: a failed final check is shown with its Redis commands, not w
   const Result<std::string> text = Explain(timeline, {});
   CHECK(Shows(text, "PUBLISH"));
   CHECK(Shows(text, "store 2 serves"));
+  CHECK(Shows(Explain(timeline, {.lines = 2}), "clock 7 s"));
   CHECK_FALSE(Shows(text, "PING"));
   CHECK_FALSE(Shows(text, "scrub"));
 }
