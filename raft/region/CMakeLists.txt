@@ -15,6 +15,7 @@ orrery_library(orrery_region
     peer.cc ready.cc apply.cc split_region.cc membership.cc snapshot.cc log/log_claims.cc log_gc.cc consistency.cc
     follower_watch.cc sleep.cc log/apply_queue.cc log/row_portions.cc log/log_retention.cc log/old_entries.cc
     state_hash.cc snapshot/snapshot_message.cc snapshot/snapshot_sender.cc snapshot/snapshot_receiver.cc
+    snapshot/transfer_places.cc
     store/store.cc store/store_messages.cc store/store_snapshots.cc store/store_destroy.cc store/store_sleep.cc change_members.cc
     fill.cc snapshot/fill_import.cc snapshot/fill_stream.cc snapshot/fills.cc
     merge_region.cc store/store_merge.cc store/snapshot_queues.cc store/replica_removals.cc store/pending_replicas.cc
@@ -25,7 +26,7 @@ orrery_library(orrery_error_reply SOURCES error_reply.cc LIBRARIES orrery_region
 
 orrery_test(orrery_region_test
   SOURCES store/inbox_test.cc store/helper_queue_test.cc log/log_claims_test.cc log/old_entries_test.cc
-    snapshot/snapshot_stream_test.cc store/log_room_test.cc
+    snapshot/snapshot_stream_test.cc snapshot/transfer_places_test.cc store/log_room_test.cc
   LIBRARIES orrery_sim_rocks_hooks orrery_region orrery_storage_testing orrery_sim)
 
 foreach(name IN ITEMS entry envelope snapshot_message records)

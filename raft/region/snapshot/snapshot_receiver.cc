@@ -37,7 +37,8 @@ SnapshotReceiver::SnapshotReceiver(Runtime& runtime, Engine& engine, const Regio
       cluster_(cluster),
       self_(self),
       listener_(listener),
-      begin_fill_(std::move(begin_fill)) {}
+      begin_fill_(std::move(begin_fill)),
+      places_(options.snapshot_receives_max, options.snapshot_patience) {}
 
 SnapshotReceiver::~SnapshotReceiver() {
   for (auto& [region, incoming] : incoming_) incoming->fiber.Reset();
@@ -66,7 +67,7 @@ void SnapshotReceiver::OnChunk(Bytes bytes) {
       ORRERY_PROBE(runtime_.probes, "region.snapshot.malformed");
       return;
     }
-    const bool room = found != incoming_.end() || incoming_.size() < options_.snapshot_receives_max;
+    const bool room = found != incoming_.end() || places_.HasRoomFor(message.from.store, runtime_.clock.Now());
     std::optional<KeyRange> keys;
     if (room && message.state_of.id == message.region) keys = listener_.MayReceive(message.state_of, install->to);
     if (!keys) return Answer(message, SnapshotMessageKind::kRefuse, 0, false);
@@ -102,6 +103,7 @@ void SnapshotReceiver::Begin(const SnapshotMessage& message, raft::Message insta
   Incoming& place = *incoming;
   const RegionId region = message.region;
   incoming_[region] = std::move(incoming);
+  places_.Take(region.value(), message.from.store, runtime_.clock.Now());
   place.fiber = runtime_.domain.Spawn(FiberName("snapshot receiver", HashCombine(region.value(), message.stream)),
                                       [this, region, &place] { Run(region, place); });
 }
@@ -171,6 +173,7 @@ void SnapshotReceiver::Finish(RegionId region, Incoming& incoming) {
   const auto found = incoming_.find(region);
   if (found == incoming_.end() || found->second.get() != &incoming) return;
   TellGivenUp(region, incoming);
+  places_.Release(region.value(), incoming.staged, runtime_.clock.Now());
   finished_.push_back(std::move(found->second));
   incoming_.erase(found);
 }
@@ -199,6 +202,7 @@ void SnapshotReceiver::Drop(RegionId region) {
   const auto found = incoming_.find(region);
   if (found == incoming_.end()) return;
   TellGivenUp(region, *found->second);
+  places_.Release(region.value(), found->second->staged, runtime_.clock.Now());
   found->second->fiber.Reset();
   incoming_.erase(found);
 }

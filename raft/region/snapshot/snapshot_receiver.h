@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "raft/region/snapshot/snapshot_message.h"
+#include "raft/region/snapshot/transfer_places.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/fiber/wait_queue.h"
 #include "storage/engine.h"
@@ -84,6 +85,7 @@ class SnapshotReceiver {
   StoreLife self_;
   Listener& listener_;
   BeginFill begin_fill_;
+  TransferPlaces places_;
   std::map<RegionId, std::unique_ptr<Incoming>> incoming_;
   std::vector<std::unique_ptr<Incoming>> finished_;  ///< Their fibers have ended, or are about to.
 };

@@ -24,8 +24,6 @@ constexpr TunableDuration kFirstBackoff("timeout.region.snapshot_backoff", milli
 constexpr Duration kBackoffMax = seconds(3);
 /// A peer that was not tried for so long has left, or follows another leader.
 constexpr Duration kBackoffKept = seconds(30);
-/// The number of transfers that may exceed RegionOptions::snapshot_sends_max while all running ones are slow.
-constexpr uint32_t kSpareStreams = 2;
 
 }  // namespace
 
@@ -37,7 +35,8 @@ SnapshotSender::SnapshotSender(Runtime& runtime, const RegionOptions& options, C
       self_(self),
       done_(std::move(done)),
       next_stream_(runtime.random.Split("snapshot streams").key()),
-      fibers_(runtime.domain, "snapshot senders", options.snapshot_sends_max + kSpareStreams) {}
+      places_(options.snapshot_sends_max, options.snapshot_patience),
+      fibers_(runtime.domain, "snapshot senders", options.snapshot_sends_max + TransferPlaces::kSparePlaces) {}
 
 SnapshotSender::~SnapshotSender() {
   fibers_.KillAll();
@@ -50,30 +49,22 @@ bool SnapshotSender::Sending(RegionId region, PeerId peer) const {
   return false;
 }
 
-/// A slow receiver makes some progress for ever, and must not keep the replicas of healthy stores from being repaired.
-bool SnapshotSender::HasRoomFor(StoreId store) const {
-  if (fibers_.count() < options_.snapshot_sends_max) return true;
-  const Instant now = runtime_.clock.Now();
-  return !fibers_.full() && std::ranges::all_of(streams_, [&](const auto& entry) {
-    return entry.second->snapshot.to.store != store && now - entry.second->began >= options_.snapshot_patience;
-  });
-}
-
 bool SnapshotSender::TryBegin(SnapshotToSend snapshot) {
-  if (!HasRoomFor(snapshot.to.store) || Sending(snapshot.region, snapshot.peer)) return false;
+  const Instant now = runtime_.clock.Now();
+  if (!places_.HasRoomFor(snapshot.to.store, now) || Sending(snapshot.region, snapshot.peer)) return false;
   const auto backoff = backoffs_.find({snapshot.region, snapshot.peer});
-  if (backoff != backoffs_.end() && runtime_.clock.Now() < backoff->second.until) {
+  if (backoff != backoffs_.end() && now < backoff->second.until) {
     ORRERY_PROBE(runtime_.probes, "region.snapshot.backed_off");
     return false;
   }
-  if (fibers_.count() >= options_.snapshot_sends_max) ORRERY_PROBE(runtime_.probes, "region.snapshot.beside_slow_ones");
+  if (!places_.has_ordinary_place()) ORRERY_PROBE(runtime_.probes, "region.snapshot.beside_slow_ones");
   const uint64_t id = ++next_stream_;
   Stream& stream = *streams_.emplace(id, std::make_unique<Stream>()).first->second;
   stream.snapshot = std::move(snapshot);
-  stream.began = runtime_.clock.Now();
+  places_.Take(id, stream.snapshot.to.store, now);
   const FiberName name("snapshot sender", HashCombine(stream.snapshot.region.value(), stream.snapshot.peer.value()));
   if (fibers_.TrySpawn(name, [this, id, &stream] { Run(id, stream); })) return true;
-  streams_.erase(id);
+  Forget(id);
   return false;
 }
 
@@ -91,13 +82,18 @@ void SnapshotSender::Run(uint64_t id, Stream& stream) {
   const Outcome outcome = stream.outcome;
   if (stream.snapshot.is_fill()) {
     stream.snapshot.on_fill_end(outcome.delivered);
-    streams_.erase(id);
+    Forget(id);
     return;
   }
   if (!outcome.delivered) ORRERY_PROBE(runtime_.probes, "region.snapshot.send_failed");
   NoteEnd(stream);
-  streams_.erase(id);
+  Forget(id);
   done_(region, peer, outcome);
+}
+
+void SnapshotSender::Forget(uint64_t id) {
+  places_.Release(id, streams_.at(id)->complete, runtime_.clock.Now());
+  streams_.erase(id);
 }
 
 /// The first refusal is retried at once; after each further one the pause doubles.
@@ -179,7 +175,11 @@ bool SnapshotSender::AwaitProgress(uint64_t id, Stream& stream) {
                              options_.snapshot_patience / 2);
   while (!stream.complete && !stream.refused && stream.acknowledged == acknowledged) {
     if (stream.progress.WaitUntil(patience.Earlier(Deadline::After(runtime_.clock.Now(), wait)))) continue;
-    if (patience.PassedAt(runtime_.clock.Now())) return false;
+    if (patience.PassedAt(runtime_.clock.Now())) {
+      ORRERY_LOG(runtime_.log, LogLevel::kWarn, "snapshot", "region {}: the transfer to store {} has timed out",
+                 stream.snapshot.region.value(), stream.snapshot.to.store.value());
+      return false;
+    }
     if (stream.snapshot.in_parts) {
       Probe(id, stream);
     } else {

@@ -10,6 +10,7 @@
 
 #include "raft/region/snapshot/snapshot_message.h"
 #include "raft/region/snapshot/snapshot_pace.h"
+#include "raft/region/snapshot/transfer_places.h"
 #include "runtime/base/time.h"
 #include "runtime/fiber/task_group.h"
 #include "runtime/fiber/wait_queue.h"
@@ -76,7 +77,6 @@ class SnapshotSender {
     size_t chunk_sent = 0;  ///< and how many of its bytes have been.
     SnapshotPace pace;
     Outcome outcome;
-    Instant began;
     Instant last_progress;
     std::deque<Sent> window;  ///< Messages from `acknowledged` on.
     uint64_t acknowledged = 0;
@@ -98,7 +98,7 @@ class SnapshotSender {
     Instant until;
   };
 
-  bool HasRoomFor(StoreId store) const;
+  void Forget(uint64_t id);
   void NoteEnd(const Stream& stream);
   void Run(uint64_t id, Stream& stream);
   bool Fill(uint64_t id, Stream& stream, RangeExport& source);
@@ -117,6 +117,7 @@ class SnapshotSender {
   Done done_;
   uint64_t next_stream_;
   Instant rate_spent_until_ = Instant::Min();  ///< By all streams together.
+  TransferPlaces places_;
   std::map<uint64_t, std::unique_ptr<Stream>> streams_;
   std::map<std::pair<RegionId, PeerId>, Backoff> backoffs_;
   TaskGroup fibers_;

@@ -270,6 +270,14 @@ TEST_CASE("snapshot stream: a slow transfer that takes the last place keeps anot
   CHECK(story.chunks_before_third < kRows / 2);
 }
 
+TEST_CASE("snapshot stream: attempts that time out one after another do not keep another store waiting") {
+  Story story{.deaf_for = seconds(5), .has_third_store = true};
+  story.options.snapshot_sends_max = 1;
+  story.options.snapshot_patience = milliseconds(950);
+  Send(story);
+  CHECK(story.chunks_before_third == 0);
+}
+
 /// Hits every chunk but the first and the last, one in each snapshot: no stall, and at most so many chunks more are
 /// sent.
 void HitEachChunk(uint64_t Story::*hit, uint64_t chunks_more) {
