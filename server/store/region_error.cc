@@ -71,6 +71,10 @@ Status CheckStore(const Store& store, const kvrpcpb::Context& context) {
 
 }  // namespace
 
+Status AwaitsSnapshot(const Store& store, RegionId region) {
+  return {StatusCode::kUnavailable, Named(store) + " has not received the data of region " + ToString(region) + " yet"};
+}
+
 Result<Peer*> FindAddressed(Store& store, const kvrpcpb::Context& context) {
   ORRERY_RETURN_IF_ERROR(CheckStore(store, context));
   const RegionId region(context.region_id());
@@ -80,6 +84,7 @@ Result<Peer*> FindAddressed(Store& store, const kvrpcpb::Context& context) {
     return Status(StatusCode::kNotMember, Named(store) + " has no replica of region " + ToString(region));
   }
   if (peer == nullptr || !peer->initialised()) {
+    if (store.EverInitialised()) return AwaitsSnapshot(store, region);
     return Status(StatusCode::kUnavailable, Named(store) + " is not initialised yet: see ctl init");
   }
   const PeerId meant(context.peer().id());

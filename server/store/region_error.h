@@ -19,6 +19,9 @@ struct Region;
 /// context does not name is not checked, but for the region. Dies with the next suspension.
 Result<Peer*> FindAddressed(Store& store, const kvrpcpb::Context& context);
 
+/// kUnavailable, for a replica that exists but has not received its first snapshot.
+Status AwaitsSnapshot(const Store& store, RegionId region);
+
 /// The request names the region as it is now, but a row outside of it: its client is wrong.
 errorpb::Error KeyNotInRegion(const Region& region, ByteView row_key);
 

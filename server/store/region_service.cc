@@ -7,6 +7,7 @@
 #include "raft/kv/data_machine.h"
 #include "runtime/address_book.h"
 #include "runtime/runtime.h"
+#include "server/store/region_error.h"
 
 namespace orrery {
 namespace {
@@ -29,9 +30,8 @@ Status NotInitialised(const Store& store) {
 Result<Peer*> FindReplica(Store& store, RegionId region) {
   Peer* peer = store.Find(region);
   if (peer != nullptr && peer->initialised()) return peer;
-  if (peer != nullptr || !store.EverInitialised()) {
-    return NotInitialised(store);
-  }
+  if (!store.EverInitialised()) return NotInitialised(store);
+  if (peer != nullptr) return AwaitsSnapshot(store, region);
   return Status(StatusCode::kNotMember,
                 "store " + ToString(store.parts().self.store) + " has no replica of region " + ToString(region));
 }
