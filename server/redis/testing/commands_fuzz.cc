@@ -1,9 +1,11 @@
 // libFuzzer target: Redis commands on keys, one on each line and with spaces between the words. None may crash,
-// whatever its arguments are, and each that succeeds at once writes one whole reply.
+// whatever its arguments are. Each that succeeds at once writes one whole reply, and leaves values that RESTORE accepts
+// from DUMP.
 
 #include <algorithm>
 #include <utility>
 
+#include "api/protocol/resp/redis_visit.h"
 #include "server/redis/commands/arguments.h"
 #include "server/redis/testing/memory_server.h"
 
@@ -24,6 +26,19 @@ bool AsksForMuch(const RespCommand& words) {
   });
 }
 
+void CheckRestorable(const Bytes& key, testing::RedisMemoryServer& server) {
+  RedisTransaction uncommitted(server.storage, Deadline::Never());
+  const auto run = [&](const RespCommand& words) {
+    RespWriter reply;
+    RedisCall call = server.CallOf(words, uncommitted, reply);
+    const Status status = call.command.run(call);
+    ORRERY_ASSERT_THAT(status.ok(), status.ToString());
+    return RedisVisit::Parse(reply.out()).text;
+  };
+  const Bytes payload = run({"dump", key});
+  if (!payload.empty()) run({"restore", key, "0", payload, "REPLACE"});
+}
+
 void RunOneCommand(const RespCommand& words, testing::RedisMemoryServer& server) {
   const RedisCommand* const command = server.shared.commands.Find(words.front());
   if (command == nullptr || command->run == nullptr || !command->TakesKeys()) return;
@@ -35,6 +50,8 @@ void RunOneCommand(const RespCommand& words, testing::RedisMemoryServer& server)
   if (!command->run(call).ok()) return;
   ORRERY_ASSERT(transaction.Commit().ok());
   ORRERY_ASSERT(call.goes_on || reply.out().ends_with("\r\n"));
+  if ((command->flags & kRedisWrites) == 0) return;
+  for (const size_t key : command->KeysIn(words)) CheckRestorable(words[key], server);
 }
 
 }  // namespace

@@ -37,7 +37,7 @@ class Claimer {
   /// `old`: the entry as it is pending, or null. Returns it as it is pending then.
   Result<RedisPending> Claim(const RedisStream::Entry& entry, const RedisPending* old) {
     ORRERY_RETURN_IF_ERROR(group_.UseConsumer(call_[3]).status());
-    const uint64_t deliveries = (old == nullptr ? 1 : old->deliveries) + (options_.only_ids ? 0 : 1);
+    const uint64_t deliveries = RedisCappedCount((old == nullptr ? 1 : old->deliveries) + (options_.only_ids ? 0 : 1));
     RedisPending pending{.id = entry.id,
                          .consumer = call_[3],
                          .delivered_ms = options_.delivered_ms,

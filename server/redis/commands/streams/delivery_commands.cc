@@ -72,7 +72,7 @@ Status DeliverAgain(const GroupRead& read, const RedisStreamId& after, RedisRepl
       if (const auto entry = entries.find(pending.id); entry != entries.end()) {
         ReplyStreamEntry(reply, entry->second);
         pending.delivered_ms = consumer->seen_ms;
-        ++pending.deliveries;
+        pending.deliveries = RedisCappedCount(pending.deliveries + 1);
         ORRERY_RETURN_IF_ERROR(read.group.PutPending(pending, &pending));
       } else {
         reply.Array(2);

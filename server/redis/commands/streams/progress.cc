@@ -29,7 +29,7 @@ Status AdvanceRedisGroup(RedisStream& stream, RedisGroup::Position& position, co
   position.last_delivered = id;
   ORRERY_ASSIGN_OR_RETURN(const bool hole, MayHaveHoleFrom(stream, id));
   if (position.entries_read && !hole) {
-    ++*position.entries_read;
+    position.entries_read = RedisCappedCount(*position.entries_read + 1);
     return Status::Ok();
   }
   ORRERY_ASSIGN_OR_RETURN(position.entries_read, CountAddedUpTo(stream, id));

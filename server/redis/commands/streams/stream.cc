@@ -119,7 +119,7 @@ Result<std::map<Bytes, Bytes>> RedisStream::ReadState(std::vector<Bytes> keys) {
 
 Result<RedisStream::Counters> RedisStream::ReadCounters() {
   if (!removals_) ORRERY_RETURN_IF_ERROR(ReadState({}).status());
-  return Counters{.added = removals_->count + size(), .max_deleted = removals_->max_deleted};
+  return Counters{.added = RedisCappedCount(removals_->count + size()), .max_deleted = removals_->max_deleted};
 }
 
 Status RedisStream::CountRemoved(uint64_t count, const RedisStreamId& deleted) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <span>
@@ -88,5 +89,10 @@ class RedisStream {
   std::optional<RedisStreamId> first_id_;  ///< Likewise.
   uint64_t erased_ = 0;                    ///< By Erase().
 };
+
+/// Counters of streams stop at the largest number that Redis' replies and payloads can hold.
+inline uint64_t RedisCappedCount(uint64_t count) {
+  return std::min<uint64_t>(count, INT64_MAX);
+}
 
 }  // namespace orrery
