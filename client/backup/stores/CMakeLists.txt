@@ -13,6 +13,6 @@ orrery_library(orrery_backup_location
   LIBRARIES orrery_directory_store ${CMAKE_DL_LIBS} pugixml::pugixml OpenSSL::Crypto)
 target_include_directories(orrery_backup_location SYSTEM PRIVATE ${curl_INCLUDE_DIRS})  # Loaded at its first use.
 orrery_test(orrery_backup_location_test
-  SOURCES directory_location_test.cc s3/s3_address_test.cc s3/s3_signature_test.cc
+  SOURCES directory_location_test.cc s3/s3_address_test.cc s3/s3_signature_test.cc s3/web_identity_test.cc
   LIBRARIES orrery_backup_location)
 orrery_fuzz_target(orrery_s3_answer_fuzz SOURCE fuzz/s3_answer_fuzz.cc LIBRARIES orrery_backup_location)

@@ -60,7 +60,7 @@ bool IsS3ErrorDocument(std::string_view body) {
 S3Refusal ExplainS3Refusal(const S3HttpAnswer& answer, const S3Address& address, const S3Credentials& credentials,
                            std::time_t now) {
   pugi::xml_document document;
-  document.load_buffer(answer.body.data(), answer.body.size());  // What does not parse has no fields.
+  document.load_buffer(answer.body.data(), answer.body.size());  // It may be only the beginning of the body.
   const pugi::xml_node fields = document.child("Error");
   const std::string error = fields.child_value("Code");
   const std::string region = answer.bucket_region.empty() ? fields.child_value("Region") : answer.bucket_region;

@@ -51,7 +51,10 @@ bool IsCredential(const std::string& text) {
 
 Result<AssumedRole> ParseAssumedRole(const S3HttpAnswer& answer, const std::string& token) {
   pugi::xml_document document;
-  document.load_buffer(answer.body.data(), answer.body.size());  // What does not parse has no fields.
+  // The parser keeps what came before an error, so the last field could be incomplete.
+  if (!document.load_buffer(answer.body.data(), answer.body.size()) && answer.status == 200) {
+    return Status(StatusCode::kUnavailable, "the answer is incomplete or not XML");
+  }
   const pugi::xml_node fields =
       document.first_element_by_path("AssumeRoleWithWebIdentityResponse/AssumeRoleWithWebIdentityResult/Credentials");
   S3Credentials given{.access_key_id = fields.child_value("AccessKeyId"),
