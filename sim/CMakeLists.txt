@@ -12,12 +12,15 @@ add_custom_target(orrery_probe_names
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/collect_probes.py ${CMAKE_SOURCE_DIR} ${ORRERY_PROBE_NAMES}
   BYPRODUCTS ${ORRERY_PROBE_NAMES} COMMENT "names of probes" VERBATIM)
 
+# Programs with RocksDB's hooks need it even without a world.
+orrery_library(orrery_sim_inside_node SOURCES inside_node.cc LIBRARIES orrery_base)
+
 orrery_library(orrery_sim
   SOURCES crash/call_stack.cc crash/crash_report.cc crash/inside_module.cc crash/watchdog.cc
-    choices.cc direction.cc event_log.cc event_queue.cc exit_codes.cc faults.cc fingerprint.cc inside_node.cc
+    choices.cc direction.cc event_log.cc event_queue.cc exit_codes.cc faults.cc fingerprint.cc
     net/link.cc net/name_table.cc machine_keys.cc node_boot.cc node_clock.cc net/sim_network.cc sim_node.cc sim_offload.cc sim_probes.cc
     sim_sizes.cc net/sim_stream.cc net/stream_connection.cc trace.cc world.cc world_core.cc net/world_network.cc ${ORRERY_PROBE_NAMES}
-  LIBRARIES orrery_runtime orrery_encryption orrery_fiber orrery_sim_disk orrery_sim_rocks fmt::fmt ${ORRERY_BACKTRACE_LIBRARY}
+  LIBRARIES orrery_runtime orrery_encryption orrery_fiber orrery_sim_disk orrery_sim_inside_node orrery_sim_rocks fmt::fmt ${ORRERY_BACKTRACE_LIBRARY}
     ${CMAKE_DL_LIBS})
 add_dependencies(orrery_sim orrery_probe_names)
 target_include_directories(orrery_sim SYSTEM PRIVATE ${CMAKE_BINARY_DIR}/gen)  # For <backtrace.h>.

@@ -5,7 +5,7 @@ orrery_library(orrery_sim_rocks
 
 add_library(orrery_sim_rocks_hooks OBJECT hooks.cc)
 target_include_directories(orrery_sim_rocks_hooks PUBLIC ${CMAKE_SOURCE_DIR})
-target_link_libraries(orrery_sim_rocks_hooks PUBLIC orrery_sim_rocks)
+target_link_libraries(orrery_sim_rocks_hooks PUBLIC orrery_sim_inside_node orrery_sim_rocks)
 file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/gen/sim/rocks/symbol_names.h CONTENT "${ORRERY_ROCKSDB_SYMBOLS}")  # See private_symbols.h.
 foreach(target IN ITEMS orrery_sim_rocks orrery_sim_rocks_hooks)
   target_include_directories(${target} SYSTEM PRIVATE ${CMAKE_BINARY_DIR}/gen)
