@@ -54,10 +54,12 @@ bool WorldCore::Step() {
   ORRERY_ASSERT(at >= now_);
   now_ = at;
   Event* event = queue.Pop();
-  ++steps;
+  const uint64_t recorded_before = recorded;
   if (options.stack_fill.has_value()) [[unlikely]]
     FillStack();
   event->Fire();
+  // The timers of the harness record nothing, and differ between a seed and its capsule.
+  if (recorded != recorded_before) ++steps;
   return true;
 }
 

@@ -96,7 +96,7 @@ class WorldCore {
   StackPool stacks;
   Fingerprint fingerprint;
   uint64_t recorded = 0;              ///< Events in the fingerprint.
-  uint64_t steps = 0;                 ///< Events fired.
+  uint64_t steps = 0;                 ///< Events fired that have recorded something.
   const SimNode* restless = nullptr;  ///< Its loop does not come to rest.
   bool turn_running = false;          ///< Some node's turn is under way.
   int64_t last_activity = 0;          ///< Last delivery, job or change of a disk.

@@ -378,5 +378,16 @@ TEST_CASE("Capsule: a run that spends its budget of events and judges safety alo
   CHECK(Replay(whole.capsule).report.fingerprint == whole.report.fingerprint);
 }
 
+TEST_CASE("Capsule: a run that exceeds events_max ends at the same event when it is replayed") {
+  Scenario scenario = Small();
+  scenario.events_max = 15000;
+  for (FaultPlan& fault : scenario.faults) fault.every = milliseconds(100);  // Many are due and left out.
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    const Recorded run = Record(scenario, seed);
+    REQUIRE(run.report.outcome == "event_budget");
+    CHECK(Replay(run.capsule).report.fingerprint == run.report.fingerprint);
+  }
+}
+
 }  // namespace
 }  // namespace orrery::faults
