@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <sstream>
 
@@ -22,6 +23,8 @@ constexpr size_t kWitnessLinesShownMax = 24;
 constexpr size_t kOtherAnomaliesMax = 4;
 constexpr size_t kUnknownOutcomesMax = 10;
 constexpr size_t kSyncedLossesMax = 8;
+constexpr size_t kRepeatedWarningsMax = 4;
+constexpr int64_t kRepeatedWarningsNanos = 30'000'000'000;
 constexpr size_t kLongKeyBytes = 100;
 constexpr size_t kSimilarKeysMax = 8;
 
@@ -70,6 +73,7 @@ class Explainer {
     text_ = fmt::format("{}: {}\n", timeline_.title, timeline_.outcome);
     if (timeline_.violation) AddViolation();
     text_ += timeline_.waits;
+    if (timeline_.is_stall && timeline_.violation && options_.asked.empty()) AddRepeatedWarnings();
     if (timeline_.violation && options_.asked.empty()) {
       AddSyncedLosses();
       AddWipedDisks();
@@ -108,6 +112,25 @@ class Explainer {
     text_ += ShowsAtEnd(timeline_) ? "\nThe failure shows only at the end of the run:\n"
                                    : "\nThe invariant was first false here:\n";
     AddEvent(*timeline_.violation);
+  }
+
+  /// A stalled operation may wait for a resource that other work, with another region or store, takes again and again.
+  void AddRepeatedWarnings() {
+    const int64_t from_nanos = timeline_.events[*timeline_.violation].time_nanos - kRepeatedWarningsNanos;
+    std::map<std::string, size_t> counts;
+    for (const TimelineEvent& event : timeline_.events) {
+      const bool warns = event.kind == "log" && (event.text.starts_with("warn") || event.text.starts_with("error"));
+      if (warns && event.time_nanos >= from_nanos) ++counts[event.lane + " " + event.text];
+    }
+    std::multimap<size_t, std::string, std::greater<>> by_count;
+    for (const auto& [line, count] : counts) {
+      if (count > 1) by_count.emplace(count, line);
+    }
+    if (!by_count.empty()) text_ += "\nWarnings that were repeated most often in the last 30 seconds:\n";
+    for (size_t shown = 0; const auto& [count, line] : by_count) {
+      if (++shown > kRepeatedWarningsMax) break;
+      text_ += fmt::format("  {}x {}\n", count, Shown(line));
+    }
   }
 
   bool IsOfOtherFile(const TimelineEvent& loss) const {

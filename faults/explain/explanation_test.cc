@@ -192,6 +192,18 @@ TEST_CASE("Explain: a failed final check is shown with its Redis commands, not w
   CHECK_FALSE(Shows(text, "scrub"));
 }
 
+TEST_CASE("Explain: a stall comes with the warnings that any store has been repeating") {
+  Timeline timeline{.words = "region 7: store 3 is behind", .is_stall = true};
+  timeline.events = ParseTrace(
+      "1.0 5 node2/boot1 log warn snapshot: region 3: timed out\n"
+      "50.0 6 node2/boot1 log warn snapshot: region 3: timed out\n"
+      "51.0 7 node2/boot1 log warn disk: once\n"
+      "55.0 8 node2/boot1 log warn snapshot: region 3: timed out\n"
+      "60.0 - invariant violation x\n");
+  MarkWitness(timeline, 0);
+  CHECK(Shows(Explain(timeline, {}), "30 seconds:\n  2x node2 warn snapshot: region 3: timed out\n\n"));
+}
+
 TEST_CASE("MarkWitness: a client that waits without having named a key is followed itself") {
   Timeline timeline{.words = "w0/client3 has had no success, though store 1 is healthy"};
   timeline.events = ParseTrace(
