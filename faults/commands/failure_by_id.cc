@@ -34,8 +34,7 @@ Result<RecordedFailure> FindRecordedFailure(const std::string& history_folder, c
                   fmt::format("{} needs your program or two runs. The history has this command for it: {}", id,
                               EscapeLine(best.command)));
   }
-  return RecordedFailure{
-      best, best.has_capsule() ? history.PathOf(CampaignHistory::CapsuleOf(failure->signature, best)) : ""};
+  return RecordedFailure{best, history.ReadableCapsuleOf(failure->signature, best)};
 }
 
 }  // namespace orrery::faults

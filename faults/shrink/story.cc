@@ -231,7 +231,9 @@ std::string TellStory(const Capsule& capsule, const StorySources& sources) {
   const StoryFocus focus(timeline);
   const std::string subject = focus.ToString();
   told.push_back(Shortened(subject.empty() ? "What happened:" : "What happened, above all to " + subject + ":"));
-  std::vector<std::string> witness = Wrapped(LinesOf(WithReadableBorders(sources.words)));
+  // The command that ends a report on a stall names a temporary file.
+  const std::string words = sources.words.substr(0, sources.words.find("\nrepro: "));
+  std::vector<std::string> witness = Wrapped(LinesOf(WithReadableBorders(words)));
   if (witness.size() > kWitnessLinesMax) witness.resize(kWitnessLinesMax);
   // Who aborts says nothing more; the signature knows where it was.
   if (witness.empty() && sources.signature.starts_with(kCrashPrefix))

@@ -91,6 +91,11 @@ TEST_CASE("Story: stores that end with the run are no part of it") {
   CHECK(TellStory(capsule, sources).find("store1 loses power") != std::string::npos);
 }
 
+TEST_CASE("Story: it does not repeat the command of the temporary run from which it is told") {
+  const StorySources sources{.trace = kTrace, .histories = {}, .signature = "x", .words = "y\nrepro: replay told/c\n"};
+  CHECK_FALSE(Tells(TellStory(BusyCapsule(2, 6), sources), "repro"));
+}
+
 TEST_CASE("Story: an operation that is not in the history does not take the answer of the next") {
   Capsule capsule = BusyCapsule(1, 6);
   capsule.workloads[0].name = "w";

@@ -12,6 +12,7 @@
 #include "faults/campaign/history/ledger_file.h"
 #include "faults/campaign/history/record_json.h"
 #include "faults/campaign/json_reader.h"
+#include "faults/capsule/capsule.h"
 #include "runtime/base/assert.h"
 
 namespace orrery::faults {
@@ -98,6 +99,11 @@ std::vector<RunRecord> CampaignHistory::RunsBefore(const std::string& run) const
 
 std::string CampaignHistory::CapsuleOf(const std::string& signature, const FailureExample& example) {
   return fmt::format("failures/{}/{}{}", FailureId(signature), example.name, kCapsuleEnding);
+}
+
+std::string CampaignHistory::ReadableCapsuleOf(const std::string& signature, const FailureExample& example) const {
+  const std::string path = PathOf(CapsuleOf(signature, example));
+  return example.has_capsule() && ReadCapsule(path).ok() ? path : "";
 }
 
 std::string CampaignHistory::StoryOf(const std::string& signature, const FailureExample& example) {

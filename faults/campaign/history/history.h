@@ -47,6 +47,8 @@ class CampaignHistory {
   static std::string CapsuleOf(const std::string& signature, const FailureExample& example);
   static std::string StoryOf(const std::string& signature, const FailureExample& example);
   std::string PathOf(const std::string& relative) const { return folder_ + "/" + relative; }
+  /// The whole path of an example's capsule. Empty if it has none that this build can read; its seed then stands in.
+  std::string ReadableCapsuleOf(const std::string& signature, const FailureExample& example) const;
   /// The story of the failure's best example. Empty if it has none.
   std::string ReadStory(const TrackedFailure& failure) const;
 

@@ -312,6 +312,7 @@ class Nights(Case):
         self.assertIn("was not replayed to the end: no time was left", self.campaign(f"{line} --minutes 0.00001", UNDECIDED))
         self.assertEqual(self.failure()["state"], "quiet")
         self.write(capsule, "of a version that cannot be read")  # Its seed stands in for it.
+        self.sim(by_id, NOT_REPRODUCED)
         self.assertRegex(self.campaign(line), r"\ngone: .*\n  Nothing failed, and commit \w{12} names it")
         self.assertFalse((self.folder / capsule).exists(), "a whole capsule goes with its failure")
         self.sim(by_id, NOT_REPRODUCED)

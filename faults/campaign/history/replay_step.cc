@@ -8,7 +8,6 @@
 #include <optional>
 
 #include "faults/campaign/report/summary.h"
-#include "faults/capsule/capsule.h"
 #include "faults/inject/procedure_watch.h"
 #include "faults/run/signature.h"
 #include "faults/scenario/scenario.h"
@@ -30,8 +29,7 @@ class FailureReplayer {
                 .double_run = failure.exit_code == static_cast<int>(sim::ExitCode::kNondeterminism),
                 .crash_at = example.crash_at,
                 .tag = replays_.size()};
-    const std::string capsule = history.PathOf(CampaignHistory::CapsuleOf(failure.signature, example));
-    if (example.has_capsule() && ReadCapsule(capsule).ok()) job.capsule = capsule;
+    job.capsule = history.ReadableCapsuleOf(failure.signature, example);
     ExampleReplay& replay = replays_.emplace_back(
         ExampleReplay{.signature = failure.signature, .example = example.name, .words = kNoTimeLeft});
     if (const std::string why = job.capsule.empty() ? WhySeedCannotRun(example) : ""; !why.empty()) {
