@@ -373,7 +373,11 @@ bool RecoveryDrill::CheckLostStoreIsRefused() {
     recovered_->machines().Add(store, true);
     recovered_->EnsureUp(store);
     const auto ended = [&] { return world_.exits().size() > earlier_exits; };  // A crash is no refusal.
-    if (world_.RunUntil(ended, kRefusalPatience) == sim::RunOutcome::kConditionMet) continue;
+    const sim::RunOutcome outcome = world_.RunUntil(ended, kRefusalPatience);
+    if (outcome == sim::RunOutcome::kConditionMet) continue;
+    if (outcome != sim::RunOutcome::kTimeLimit) {
+      return Fail(ExitCode::kLiveness, std::string(sim::RunOutcomeName(outcome)), "drill", world_.Describe());
+    }
     return Fail(ExitCode::kSafety, "recovery-old-store", "",
                 "the lost store " + ToString(store) + " joined the new cluster");
   }

@@ -378,13 +378,16 @@ TEST_CASE("Capsule: a run that spends its budget of events and judges safety alo
   CHECK(Replay(whole.capsule).report.fingerprint == whole.report.fingerprint);
 }
 
-TEST_CASE("Capsule: a run that exceeds events_max ends at the same event when it is replayed") {
+TEST_CASE("Capsule: a run that exceeds events_max in any phase says so, and its replay ends at the same event") {
   Scenario scenario = Small();
-  scenario.events_max = 15000;
   for (FaultPlan& fault : scenario.faults) fault.every = milliseconds(100);  // Many are due and left out.
-  for (uint64_t seed = 1; seed <= 4; ++seed) {
-    const Recorded run = Record(scenario, seed);
-    REQUIRE(run.report.outcome == "event_budget");
+  const uint64_t events = Record(scenario, 1).report.events;
+  for (uint64_t tenths = 2; tenths <= 9; ++tenths) {
+    CAPTURE(tenths);
+    scenario.events_max = events * tenths / 10;
+    const Recorded run = Record(scenario, 1);
+    if (tenths > 2 && run.report.outcome == "ok") break;  // Events of one instant may count as one.
+    CHECK(run.report.outcome == "event_budget");
     CHECK(Replay(run.capsule).report.fingerprint == run.report.fingerprint);
   }
 }

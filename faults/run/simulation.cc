@@ -380,6 +380,10 @@ class Simulation {
             cluster_.unexplained_exit()});
     }
     if (has_stalled) Fail({ExitCode::kLiveness, oracle.law, oracle.kind, oracle.words});
+    // The final checks and the drills take a world that has stopped for a cluster that makes no progress.
+    const bool is_cut_off = earlier && earlier->code == ExitCode::kLiveness && world_.events() >= plan_.events_max &&
+                            earlier->outcome != RunOutcomeName(RunOutcome::kEventBudget);
+    if (is_cut_off) Progressed(RunOutcome::kEventBudget, "end", "the checks did not end");
     if (earlier) Fail(*earlier);
     if (undecided) Fail({ExitCode::kUndecided, "undecided", "", "a checker's budget ran out"});
   }
