@@ -119,6 +119,18 @@ Background work whose calls still fail at the end: 1
 )");
 }
 
+TEST_CASE("FollowStall: the calls of a process that has crashed are not work that still fails") {
+  for (const bool crashes : {false, true}) {
+    Scene scene;
+    scene.Spawn("feed");
+    for (int i = 0; i < 3; ++i) scene.Send("node1", "Changes store 2 region 7", false);
+    if (crashes) scene.Line("node1/boot1", "crash power_loss");
+    scene.At(60);
+    scene.Line("invariant", "verdict x");
+    CHECK(scene.Followed("a key lacks an event", false).empty() == crashes);
+  }
+}
+
 TEST_CASE("MarkWitness: a word of an error is no key, unless it is quoted") {
   Timeline timeline{.words = "redis: reading a failed: TIMEOUT: stream: nothing to read for \"b\""};
   timeline.events =

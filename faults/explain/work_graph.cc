@@ -26,6 +26,7 @@ class WorkParser {
     graph_.end = now_;
     is_over_ = line.kind == "violation" || line.kind == "verdict";
     if (line.kind == "phase") graph_.phase_began = now_;
+    if (line.kind == "crash" || line.kind == "exit") EndCallsOf(LaneOf(line.actor));
     if (line.kind == "stream") stream_ = line.actor;
     if (line.kind == "log") AddLog(LaneOf(line.actor), line.text);
     if (line.kind == "begin")
@@ -49,6 +50,13 @@ class WorkParser {
     graph_.tasks.try_emplace(task);
     return graph_.steps.emplace_back(
         Step{.kind = kind, .task = task, .began = now_, .ended = now_, .event = event_, .text = AsciiOnly(text)});
+  }
+
+  /// A process that has ended waits for no answer.
+  void EndCallsOf(const std::string& lane) {
+    for (Step& step : graph_.steps) {
+      if (step.ended == WorkGraph::kNever && graph_.tasks[step.task].lane == lane) step.ended = now_;
+    }
   }
 
   Step* CallWithId(uint64_t id) { return calls_.contains(id) ? &graph_.steps[calls_[id]] : nullptr; }
