@@ -1,5 +1,8 @@
 #pragma once
 
+#include <cstdint>
+#include <optional>
+
 #include "faults/capsule/fault_entry.h"
 #include "faults/cluster/sim_cluster.h"
 #include "faults/invariants/invariant.h"
@@ -18,8 +21,11 @@ class SnapshotCostInvariant final : public Invariant {
   void AfterEvent() override;
 
  private:
+  uint64_t CountCrashes() const;
+
   SimCluster& cluster_;
   bool is_excused_;
+  std::optional<uint64_t> earlier_crashes_;  ///< Those before this cluster's first event.
 };
 
 }  // namespace orrery::faults

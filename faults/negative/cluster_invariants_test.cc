@@ -71,8 +71,17 @@ TEST_CASE_FIXTURE(FoundedCluster, "Cluster invariants: a snapshot is sent more t
     cluster.AfterEvent();
     return violation();
   };
-  CHECK(after(1100).empty());
-  CHECK(after(1101) == "snapshot-sent-once");
+  const auto restart = [&] { world.Restart(NodeIdOf(StoreId(2)), sim::CrashKind::kPowerLoss); };
+  SUBCASE("after a crash before the cluster's first event, as of an offline recovery") {
+    restart();
+    CHECK(after(1100).empty());
+    CHECK(after(1101) == "snapshot-sent-once");
+  }
+  SUBCASE("after a crash that no fault has announced, as in a drill") {
+    CHECK(after(1100).empty());
+    restart();
+    CHECK(after(2000).empty());
+  }
 }
 
 TEST_CASE_FIXTURE(FoundedCluster, "Cluster invariants: a store keeps running after a write to a table has failed") {
