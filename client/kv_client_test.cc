@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "api/keys/keys.h"
+#include "client/request_sender.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/mutex.h"
@@ -60,6 +61,7 @@ class ScriptedStore final : public Node {
       const StoreId member(script.member);
       const Region region{.id = kFirstRegion, .members = {{.peer = PeerId(1), .life = {.store = member}}}};
       RegionsResponse response{.regions = {{.region = region, .leader = member}}, .clock_ms = script.clock_ms};
+      response.regions.front().region.epoch.conf_version = script.member;
       if (script.batch_numbers.empty()) return RpcReply(Encode(response));
       response.regions.front().region.epoch.version = kSplitVersion;
       response.regions.push_back(response.regions.front());
@@ -197,6 +199,30 @@ class PatientCaller final : public Node {
   Task caller_;
 };
 
+/// Looks up the region at the other store, lets `move` change it, and then sends a request by the old route.
+class StaleRouteCaller final : public Node {
+ public:
+  StaleRouteCaller(Runtime& runtime, const std::function<void()>& move, std::optional<Status>& outcome)
+      : transport_(RpcEnvironment::Of(runtime)),
+        rpc_(transport_),
+        sender_(runtime, rpc_, ClientOptions{.stores = {StoreId(kOtherStore)}}, Random(1)) {
+    caller_ = runtime.domain.Spawn("caller", [this, &runtime, &outcome, move] {
+      const Deadline deadline = Deadline::After(runtime.clock.Now(), seconds(30));
+      const RequestSender::Route route = sender_.Locate({.row_key = "key"}, deadline).value();
+      move();
+      const auto encode = [](const RequestSender::Attempt&) { return std::optional(Bytes()); };
+      outcome = sender_.SendToRegion(route, {.method = StoreMethod::kRawScan, .encode = encode}, deadline).status;
+    });
+  }
+  void RequestStop() override {}
+
+ private:
+  RpcTransport transport_;
+  RpcClient rpc_;
+  RequestSender sender_;
+  Task caller_;
+};
+
 /// What a put ends with whose attempts are answered so; by `other`, if the client asks the other store.
 StatusCode PutAnswered(Script& script, EarlierWriter earlier = EarlierWriter::kNone, Script* other = nullptr) {
   sim::WorldOptions options;
@@ -256,6 +282,28 @@ TEST_CASE("KvClient: if no known member of a region serves, other stores are ask
   Script successor{.member = kOtherStore};
   CHECK(PutAnswered(replaced, EarlierWriter::kNone, &successor) == StatusCode::kOk);
   CHECK(successor.writes == 1);
+}
+
+TEST_CASE(
+    "RequestSender: once every voter has been silent, a route is looked up again, and left only for a newer one") {
+  for (const bool has_moved : {true, false}) {
+    Script silent{.scan_time = seconds(100)};
+    Script other;
+    const auto move = [&] { other.member = has_moved ? kOtherStore : kStore; };
+    sim::World world({.choices = {.buggify_active = 0}});
+    std::optional<Status> outcome;
+    const sim::NodeOptions no_engine{.has_engine = false};
+    world.AddNode(
+        NodeId(kStore), [&](Runtime& r) { return std::make_unique<ScriptedStore>(r, silent); }, no_engine);
+    world.AddNode(
+        NodeId(kOtherStore), [&](Runtime& r) { return std::make_unique<ScriptedStore>(r, other); }, no_engine);
+    world.AddNode(
+        NodeId(kClient), [&](Runtime& r) { return std::make_unique<StaleRouteCaller>(r, move, outcome); }, no_engine);
+    world.BootAll();
+    world.RunFor(seconds(30));
+    CHECK(outcome.value().code() == StatusCode::kEpochNotMatch);
+    CHECK(silent.scans == (has_moved ? 1 : 2));
+  }
 }
 
 TEST_CASE("KvClient: under overload a store spends its time on large writes that are still awaited") {

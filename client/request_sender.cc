@@ -133,18 +133,28 @@ RequestSender::Next RequestSender::TryPlace(const KeyPlace& place, const Request
 }
 
 /// A request for one region fails when its cached route is evicted. So the route is kept while members answer, and
-/// evicted after two unanswered attempts for each member.
+/// evicted after two unanswered attempts for each member. Each may take seconds, so from the end of the first round on
+/// it is looked up again after each, and left if there is a newer one.
 RequestSender::Next RequestSender::TryRegion(const Route& route, const Request& request, Deadline deadline,
                                              SendOutcome& outcome) {
   const StoreId store = route->router.Target();
   const std::optional<Bytes> bytes = request.encode({route->region, store, outcome.failures > 0});
   if (!bytes) return LeaveRegion(route, outcome);
+  const size_t unanswered_before = route->unanswered;
   const std::optional<Caller::Failure> failure = Call(*route, request, *bytes, deadline, outcome);
   if (!failure) return Next::kDone;
   if (!failure->in_response) {
     const Next next = Redirect(route->router, *failure);
-    if (route->unanswered < 2 * route->region.members.size()) return next;
-    regions_.AskAnother();  // All members may have been replaced since.
+    if (route->unanswered >= 2 * route->region.members.size()) {
+      regions_.AskAnother();  // All members may have been replaced since.
+      return LeaveRegion(route, outcome);
+    }
+    const KeyPlace begin{.row_key = route->region.begin};
+    const bool is_suspect = route->unanswered > unanswered_before && route->unanswered >= route->router.stores().size();
+    if (is_suspect && !deadline.PassedAt(runtime_.clock.Now())) regions_.Find(begin, deadline).IgnoreError();
+    const Route known = regions_.known().Find(begin);
+    if (known == nullptr || known->region.epoch == route->region.epoch) return next;
+    ORRERY_PROBE(runtime_.probes, "client.silent_route_replaced");
     return LeaveRegion(route, outcome);
   }
   switch (failure->code) {
