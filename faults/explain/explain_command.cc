@@ -68,7 +68,7 @@ Status RunExplain(ExplainArguments& arguments) {
   arguments.options.command = ExplainCommand(arguments.source);
   ORRERY_ASSIGN_OR_RETURN(Timeline timeline, LoadTimeline(arguments.source));
   // What is missing at the end of a run, such as a notification, may be the work of a loop that is stuck.
-  if ((timeline.is_stall || ShowsAtEnd(timeline)) && arguments.options.asked.empty()) {
+  if ((timeline.is_stall || ShowsAtEnd(timeline) || EndsLongOperation(timeline)) && arguments.options.asked.empty()) {
     ORRERY_ASSIGN_OR_RETURN(timeline.waits, LoadWaits(arguments.source, timeline));
   }
   ORRERY_ASSIGN_OR_RETURN(const std::string text, Explain(std::move(timeline), arguments.options));

@@ -1,4 +1,5 @@
 #include "faults/explain/stall.h"
+#include "faults/explain/witness.h"
 
 #include <fmt/format.h>
 
@@ -72,6 +73,9 @@ class StallFollower {
       FollowOperation(*named, IsDated() && !named->acknowledged ? graph_.end : std::min(named->ended, graph_.end));
     } else if (timeline_.is_stall) {
       FollowUnfinished();
+    } else if (EndsLongOperation(timeline_)) {
+      FollowViolating();
+      return std::move(text_);
     }
     FollowBackground();
     return std::move(text_);
@@ -105,6 +109,24 @@ class StallFollower {
         fmt::format("\nWhat {} waited for since it began {} at {}{}:\n", operation.client, operation.text,
                     Seconds(operation.began), spans_phases ? ", in the phase from " + Seconds(graph_.phase_began) : "");
     FollowRoot(operation.task, operation.began, spans_phases ? graph_.phase_began : operation.began, until);
+  }
+
+  void FollowViolating() {
+    const TimelineEvent& end = timeline_.events[*timeline_.violation];
+    const auto operation = std::ranges::find_if(graph_.operations, [&](const WorkGraph::Operation& one) {
+      return one.client == end.lane && one.ended == end.time_nanos;
+    });
+    if (operation == graph_.operations.end()) return;
+    FollowOperation(*operation, operation->ended);
+    // A store may hand a command to a fiber that serves many connections.
+    const Steps failed = StepsIf([&](const Step& step) {
+      return step.kind == Step::Kind::kCall && IsFailure(step) && step.ended - step.began >= kSecond / 2 &&
+             FirstAfter(step.text, "region ") && graph_.tasks.at(step.task).lane.starts_with("node") &&
+             !shown_.contains(IndexOf(&step));
+    });
+    if (failed.empty()) return;
+    Line(1, "Meanwhile these calls of stores failed after long waits:");
+    AddSteps(failed, 2, "");
   }
 
   /// The operations that had not ended, and what the operator was doing last, such as the final reads.

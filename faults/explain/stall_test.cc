@@ -33,9 +33,11 @@ class Scene {
     Work(fmt::format("run {}", task));
     Line(lane, fmt::format("log debug client: done {} -> {}", request, answer));
   }
+  /// The last line is the violation.
   std::string Followed(std::string words, bool is_stall = true) const {
-    return FollowStall({.words = std::move(words), .events = ParseTrace(trace_), .is_stall = is_stall},
-                       ParseWork(trace_));
+    Timeline timeline{.words = std::move(words), .events = ParseTrace(trace_), .is_stall = is_stall};
+    if (!timeline.events.empty()) timeline.violation = timeline.events.size() - 1;
+    return FollowStall(timeline, ParseWork(trace_));
   }
 
  private:
@@ -131,8 +133,22 @@ TEST_CASE("FollowStall: the calls of a process that has crashed are not work tha
   }
 }
 
+TEST_CASE("FollowStall: an operation that violates a safety check is followed if it took long") {
+  for (const int ended : {1, 4}) {
+    Scene scene;
+    const int client = scene.Spawn("client");
+    scene.Line("w0/client1", "begin put key 1 #1");
+    scene.Send("w0/client1", "RawPut store 2 region 7", false);
+    scene.At(ended);
+    scene.Done(client, "w0/client1", "RawPut store 2 region 7", "failed \"UNKNOWN_OUTCOME: no answer\"");
+    scene.Line("w0/client1", "client put key 1 #1: outcome unknown");
+    CHECK((scene.Followed("w: no reply", false).find("1x RawPut to store 2") != std::string::npos) == (ended > 1));
+  }
+}
+
 TEST_CASE("MarkWitness: a word of an error is no key, unless it is quoted") {
-  Timeline timeline{.words = "redis: reading a failed: TIMEOUT: stream: nothing to read for \"b\""};
+  Timeline timeline{
+      .words = "redis: reading a failed: TIMEOUT: stream: nothing to read for \"b\"\nnone (TIMEOUT: stream: x)"};
   timeline.events =
       ParseTrace("1.0 - node1 write key \"stream\"\n1.0 - node1 write key \"a\"\n1.0 - node1 write key \"b\"\n");
   MarkWitness(timeline, 0);

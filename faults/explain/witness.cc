@@ -50,6 +50,7 @@ struct Named {
 bool IsErrorCode(std::string_view word) {
   if (!word.ends_with(':')) return false;
   word.remove_suffix(1);
+  if (word.starts_with('(')) word.remove_prefix(1);
   for (int code = 1; code <= static_cast<int>(StatusCode::kUnknownOutcome); ++code) {
     if (word == StatusCodeName(static_cast<StatusCode>(code))) return true;
   }
@@ -216,6 +217,17 @@ bool ShowsAtEnd(const Timeline& timeline) {
   if (!timeline.violation) return false;
   const std::string& kind = timeline.events[*timeline.violation].kind;
   return kind == "verdict" || kind == "final";
+}
+
+bool EndsLongOperation(const Timeline& timeline) {
+  constexpr int64_t kLongNanos = 1'000'000'000;
+  if (!timeline.violation || timeline.events[*timeline.violation].kind != "client") return false;
+  const TimelineEvent& end = timeline.events[*timeline.violation];
+  for (size_t i = *timeline.violation; i-- > 0;) {
+    const TimelineEvent& event = timeline.events[i];
+    if (event.kind == "begin" && event.lane == end.lane) return end.time_nanos - event.time_nanos >= kLongNanos;
+  }
+  return false;
 }
 
 void MarkWitness(Timeline& timeline, uint64_t located) {

@@ -18,6 +18,9 @@ bool IsViolationDated(const Timeline& timeline);
 /// Whether only the final reads or the end of the run reveal the violation.
 bool ShowsAtEnd(const Timeline& timeline);
 
+/// Whether the violation is the end of an operation that took at least a second, so that its waits may be the cause.
+bool EndsLongOperation(const Timeline& timeline);
+
 /// Fills in `violation`, `anomaly`, `subject` and the events' `witness` of a run that failed, from its `words`.
 /// `located` is the number of the event after which a check first failed; 0 if that is not known.
 void MarkWitness(Timeline& timeline, uint64_t located);
