@@ -142,8 +142,13 @@ class ExcerptChooser {
     // Changes have a share of their own, so that many lines of logs do not crowd them out.
     TakeAround(count_ / 4, 0,
                [&](const TimelineEvent& event) { return subject_.HasRegionOf(event) && IsRegionChange(event.kind); });
+    // What becomes of a relative after the last split or merge would crowd out the region's own history.
+    const auto last_tie = std::find_if(events_.rbegin(), events_.rend(), [&](const TimelineEvent& event) {
+      return (event.kind == "split" || event.kind == "merge") && subject_.HasRegionOf(event);
+    });
+    const auto related_until = static_cast<size_t>(events_.rend() - last_tie);
     TakeAround(count_, 0, [&](const TimelineEvent& event) {
-      return with_relatives.HasRegionOf(event) &&
+      return (IndexOf(event) < related_until ? with_relatives : subject_).HasRegionOf(event) &&
              (IsRegionChange(event.kind) || event.kind == "replica" || event.kind == "log" || event.kind == "fault");
     });
     TakeAround(count_ / 3, 0, [&](const TimelineEvent& event) { return event.kind == "raft"; });

@@ -204,6 +204,19 @@ TEST_CASE("Explain: a stall comes with the warnings that any store has been repe
   CHECK(Shows(Explain(timeline, {}), "30 seconds:\n  2x node2 warn snapshot: region 3: timed out\n\n"));
 }
 
+TEST_CASE("Explain: the history of a region follows its parent only until the split") {
+  Timeline timeline{.words = "region 7 is misplaced"};
+  timeline.events = ParseTrace(
+      "1.0 5 node1/boot1 leader region 2 term 3 peer 1\n"
+      "2.0 6 node1/boot1 split region 2 -> region 7\n"
+      "3.0 7 node1/boot1 leader region 2 term 4 peer 1\n"
+      "4.0 8 node1/boot1 leader region 7 term 2 peer 1\n"
+      "9.0 20 invariant violation x\n");
+  MarkWitness(timeline, 0);
+  CHECK(Shows(Explain(timeline, {}), "region 2 term 3"));
+  CHECK_FALSE(Shows(Explain(timeline, {}), "region 2 term 4"));
+}
+
 TEST_CASE("MarkWitness: a client that waits without having named a key is followed itself") {
   Timeline timeline{.words = "w0/client3 has had no success, though store 1 is healthy"};
   timeline.events = ParseTrace(
