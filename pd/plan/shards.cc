@@ -79,8 +79,12 @@ Operator ReplaceAll(const Outlook& outlook, const RegionReport& report, std::vec
 }
 
 std::optional<Operator> PlanShards(const Outlook& outlook, const RegionReport& report, Reasons& reasons) {
-  if (ShardMismatches(outlook, VotersBut(report.region, nullptr)) == 0 || !IsComplete(outlook, report))
+  if (ShardMismatches(outlook, VotersBut(report.region, nullptr)) == 0) return std::nullopt;
+  if (!IsComplete(outlook, report)) {
+    reasons.Add(
+        [] { return "Its replicas are on different shards, and move once its leader reports all as caught up."; });
     return std::nullopt;
+  }
   std::vector<ReplicaMove> fewest;
   for (const RegionMember& member : report.region.members) {
     std::vector<ReplicaMove> moves;

@@ -321,6 +321,7 @@ bool StoreAgent::IsDue(const Peer& peer) {
                     .asleep = peer.asleep(),
                     .pending = PendingMembers(peer),
                     .next = now + kIdleReport.Get(),
+                    .next_measure = now + kIdleReport.Get(),
                     .reclaims = parts_.store.parts().engine.Reclaims()};
   return true;
 }
@@ -333,14 +334,15 @@ void StoreAgent::CheckShrinking(RegionId region) {
   const Instant now = parts_.runtime.clock.Now();
   if (peer == nullptr || !peer->asleep() || last == reported_.end() || !last->second.asleep) return;
   Engine& engine = parts_.store.parts().engine;
-  if (now < last->second.next || std::exchange(last->second.reclaims, engine.Reclaims()) == engine.Reclaims()) return;
+  if (now < last->second.next_measure) return;
+  if (std::exchange(last->second.reclaims, engine.Reclaims()) == engine.Reclaims()) return;
   const uint64_t bytes = ApproximateRowBytes(engine, peer->region().begin, peer->region().end);
   last = reported_.find(region);
   if (last == reported_.end()) return;
   if (bytes < last->second.size_bytes - last->second.size_bytes / 16) {
     last->second.asleep = false;
   } else {
-    last->second.next = now + kIdleReport.Get();
+    last->second.next_measure = now + kIdleReport.Get();
   }
 }
 

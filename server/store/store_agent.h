@@ -68,6 +68,7 @@ class StoreAgent {
     std::vector<PeerId> pending = {};
     Term heard_by = {};     ///< The placement driver's; none until it has answered.
     Instant next;           ///< When to report again though nothing has changed, unless the region sleeps.
+    Instant next_measure;   ///< When to look at the size of the sleeping region again.
     uint64_t reclaims = 0;  ///< Engine::Reclaims when its size was last looked at.
     uint64_t size_bytes = 0;
   };

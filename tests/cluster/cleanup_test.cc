@@ -313,6 +313,29 @@ TEST_CASE("Cleanup: all that dies leaves the disk, whatever happens to the store
   }
 }
 
+TEST_CASE("Cleanup: steady compactions do not keep a region that sleeps again from reporting what has changed") {
+  CleanupScene scene;
+  const Bytes raw_row = RowKey(KeyMode::kRaw, Keyspace(), "k");
+  const auto reported_bytes = [&] {
+    const std::vector<RegionOverview> regions = scene.cluster.Overview().regions;
+    return std::ranges::find_if(
+               regions, [&](const auto& each) { return each.region.id != kPdRegion && each.region.Contains(raw_row); })
+        ->size_bytes;
+  };
+  const auto keep_compacting = [&](int rounds) {
+    for (int round = 0; round < rounds; ++round) {
+      scene.Redis(20, "r('SET', 'gone' .. i, 'v') r('DEL', 'gone' .. i)");
+      scene.Compact();
+    }
+  };
+  scene.Wait(seconds(15));
+  keep_compacting(3);
+  const uint64_t before = reported_bytes();
+  scene.PutRaw(kLiveKeys, "", 0);
+  keep_compacting(6);
+  CHECK(reported_bytes() > before);
+}
+
 TEST_CASE("Timers: a key expires on time while a large collection is being removed, also after a restart") {
   constexpr uint64_t kMembers = 6000;
   const std::string removed = "orrery_redis_sweep_removed_rows_total";

@@ -1,5 +1,7 @@
 #include "workloads/admin/shards_workload.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cstdint>
 #include <set>
@@ -70,6 +72,13 @@ std::string Misplacement(const ClusterObserver& cluster, const PdOverview& overv
   return machines.size() < wanted && has_spare ? ToString(region) + " stays on too few machines" : "";
 }
 
+/// What `ctl region why` says, on a line of its own; empty if it does not answer. Suspends.
+std::string ReasonsOfPlacement(WorkloadClient& client, RegionId region) {
+  const Deadline soon = Deadline::After(client.runtime.clock.Now(), kShardsLookPause);
+  const auto why = client.pd->Call<Sentences>(PdAdminMethod::kWhy, EncodePd(region.value()), soon);
+  return why.ok() ? fmt::format("\nThe placement driver says: {}", fmt::join(why->sentences, " ")) : "";
+}
+
 /// The leader that has acknowledged a move has an operator for it, which is under way or has ended. Suspends.
 Status CheckMoveWasOrdered(WorkloadClient& client, RegionId region, uint64_t id, uint64_t elections,
                            Deadline deadline) {
@@ -127,10 +136,13 @@ Status ShardsWorkload::CheckFinalState(Step& step) {
   while (true) {
     ORRERY_ASSIGN_OR_RETURN(const PdOverview overview, step.client.pd->Overview(deadline));
     std::vector<std::string> faults;
+    RegionId first;
     for (const RegionOverview& each : overview.regions) {
-      faults.push_back(Misplacement(step.cluster, overview, each.region));
+      std::string fault = Misplacement(step.cluster, overview, each.region);
+      if (fault.empty()) continue;
+      if (faults.empty()) first = each.region.id;
+      faults.push_back(std::move(fault));
     }
-    std::erase(faults, "");
     if (overview.regions.size() != step.cluster.regions().size()) {
       faults.insert(faults.begin(), "the placement driver keeps listing other regions");
     }
@@ -139,7 +151,8 @@ Status ShardsWorkload::CheckFinalState(Step& step) {
     const Instant now = runtime.clock.Now();
     if (faults.size() < fewest) deadline = std::max(deadline, Deadline::After(now, kShardsProgressTimeout));
     fewest = std::min(fewest, faults.size());
-    ORRERY_RETURN_IF_ERROR(Require(!deadline.PassedAt(now + 2 * kShardsLookPause), faults.front()));
+    if (deadline.PassedAt(now + 2 * kShardsLookPause))
+      return Require(false, faults.front() + ReasonsOfPlacement(step.client, first));
     runtime.scheduler.SleepFor(kShardsLookPause);
   }
 }
