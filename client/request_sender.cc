@@ -133,8 +133,8 @@ RequestSender::Next RequestSender::TryPlace(const KeyPlace& place, const Request
 }
 
 /// A request for one region fails when its cached route is evicted. So the route is kept while members answer, and
-/// evicted after two unanswered attempts for each member. Each may take seconds, so from the end of the first round on
-/// it is looked up again after each, and left if there is a newer one.
+/// evicted after two unanswered attempts for each member. An attempt may take seconds, so once every voter has been
+/// silent, the route is also looked up after each attempt. The request leaves it as soon as a newer one is known.
 RequestSender::Next RequestSender::TryRegion(const Route& route, const Request& request, Deadline deadline,
                                              SendOutcome& outcome) {
   const StoreId store = route->router.Target();

@@ -25,7 +25,7 @@ class SnapshotCostInvariant final : public Invariant {
 
   SimCluster& cluster_;
   bool is_excused_;
-  std::optional<uint64_t> earlier_crashes_;  ///< Those before this cluster's first event.
+  std::optional<uint64_t> earlier_crashes_;  ///< The world's crashes before this cluster's first event.
 };
 
 }  // namespace orrery::faults
