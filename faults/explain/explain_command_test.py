@@ -89,6 +89,13 @@ class Failing(Case):
         lines = [self.explain(*source).split("\nMore:")[0] for source in (self.source, [self.capsule])]
         self.assertEqual(*(text.split("\n", 1)[1] for text in lines))
 
+    def test_a_capsule_that_shows_another_failure_gets_a_warning(self):
+        other = self.lab / "other.toml"
+        other.write_text(re.sub(r'(?m)^signature = .*', 'signature = "safety/one-leader"', self.capsule.read_text()))
+        for command in (["explain"], ["view", "-o", self.lab / "page.html"]):
+            self.assertIn("expects safety/one-leader, but this run shows safety/durable-log-kept", call(*command, other).stderr)
+            self.assertNotIn("expects", call(*command, self.capsule).stderr)
+
     def test_gdb_stops_at_the_same_place_every_time(self):
         stops = set()
         for source in (self.source, [self.capsule]):

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cctype>
 #include <cerrno>
+#include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <nlohmann/json.hpp>
@@ -21,6 +22,7 @@
 #include "faults/shrink/answers.h"
 #include "faults/shrink/process_runner.h"
 #include "faults/shrink/settings.h"
+#include "runtime/base/escape.h"
 #include "runtime/base/quote.h"
 
 namespace orrery::faults {
@@ -72,6 +74,13 @@ bool IsOfWorkload(const nlohmann::json& report) {
   return std::any_of(workloads.begin(), workloads.end(), [&](const nlohmann::json& workload) {
     return report.value("words", "") == workload.value("name", "") + ": " + workload.value("words", "");
   });
+}
+
+/// A reader would otherwise take the explanation of another failure for that of the capsule's.
+void WarnIfNotReproduced(const nlohmann::json& report) {
+  if (report.value("reproduced", true)) return;
+  fmt::print(stderr, "warning: the capsule expects {}, but this run shows {}\n",
+             EscapeLine(report.value("expected_signature", "")), EscapeLine(report.value("signature", "")));
 }
 
 /// Drops most Raft messages and disk operations.
@@ -142,6 +151,7 @@ Result<Timeline> LoadTimeline(const RunSource& source) {
   const std::string capsule_path = source.file.empty() ? folder.path() + "/run.toml" : source.file;
   if (source.file.empty()) outputs.insert(outputs.end(), {"--capsule", capsule_path});
   ORRERY_ASSIGN_OR_RETURN(const nlohmann::json report, RunChild(source, outputs));
+  WarnIfNotReproduced(report);
   Timeline timeline{.title = fmt::format("{} seed {}", report.value("scenario", ""), report.value("seed", uint64_t{0})),
                     .outcome = report.value("outcome", ""),
                     .words = report.value("words", ""),

@@ -33,7 +33,8 @@ std::string RunArguments(const RunSource& source);
 std::string ExplainCommand(const RunSource& source);
 
 /// Repeats the run in a child process, so that a node's crash ends only that, and marks the violation and its witness.
-/// Blocks until the run has ended. Fails with the child's message if the run cannot start.
+/// Blocks until the run has ended. Fails with the child's message if the run cannot start. Warns on standard error
+/// if a capsule does not show what it expects.
 Result<Timeline> LoadTimeline(const RunSource& source);
 /// Repeats the run once more, with --fibers, and returns the text for Timeline::waits. Blocks likewise.
 Result<std::string> LoadWaits(const RunSource& source, const Timeline& timeline);
