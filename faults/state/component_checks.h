@@ -89,7 +89,15 @@ struct ProcessHistory {
     Timestamp resolved = {};  ///< The cluster's greatest mark when the leadership began, or got that version.
   };
 
+  /// How far the placement driver's view of a region is behind, since the leader of either last changed.
+  struct ReportLags {
+    std::pair<Term, Term> terms = {};  ///< Of the placement driver and of the region.
+    StateLag applied = {};
+    StateLag caught_up = {};
+  };
+
   std::map<RegionId, Leadership> leaderships;
+  std::map<RegionId, ReportLags> report_lags;
   std::vector<RegionId> learning;        ///< Leaderships that were not yet seen to know of earlier reads.
   std::map<RegionId, Term> handed_over;  ///< The last term in which a follower was told to take over.
   uint64_t ranges_hash = 0;              ///< Of the replicas' ranges when their index was last checked.
@@ -164,5 +172,7 @@ void CheckPlacementIndex(const Inspection& at);
 
 /// Marks and timers that must not stay behind. Only for a cluster without faults.
 void CheckProgress(const Inspection& at);
+/// The part of CheckProgress about the placement driver's view of the regions that the store leads.
+void CheckReportsFollow(const Inspection& at);
 
 }  // namespace orrery::faults

@@ -1,6 +1,8 @@
 // What the leader of the placement driver keeps in memory.
 
 #include <algorithm>
+#include <map>
+#include <utility>
 
 #include "faults/state/component_checks.h"
 #include "pd/plan/operator_safety.h"
@@ -15,6 +17,19 @@ uint64_t NextTimestampOf(const PdLeader& leader) {
   return MakeTimestamp(leader.timestamps_.next_ms_, 0).value() + leader.timestamps_.next_number_;
 }
 
+/// Null while no store that serves is known to lead the placement driver.
+const PdLeader* LeadingDriver(const Inspection& at) {
+  const std::optional<NodeLayers> driver = at.layers_of(at.cluster.driver);
+  const PdLeader* const leader = driver ? driver->data.pd_leader() : nullptr;
+  return leader != nullptr && leader->leads() ? leader : nullptr;
+}
+
+/// Null if the store does not report to a placement driver.
+const StoreAgent* AgentOf(const Inspection& at) {
+  const DriverPlacement* const placement = at.layers.services.driver();
+  return placement == nullptr ? nullptr : placement->agent();
+}
+
 }  // namespace
 
 uint64_t ClusterHistory::Logged::ReachedMs() const {
@@ -25,10 +40,9 @@ uint64_t ClusterHistory::Logged::ReachedMs() const {
 uint64_t IssuedBelow(const Inspection& at, uint64_t wanted) {
   if (wanted <= at.cluster.next_timestamp) return at.cluster.next_timestamp;
   const uint64_t limit_ms = at.cluster.logged.timestamps_below_ms;
-  const std::optional<NodeLayers> driver = at.layers_of(at.cluster.driver);
-  const PdLeader* const leader = driver ? driver->data.pd_leader() : nullptr;
+  const PdLeader* const leader = LeadingDriver(at);
   // A successor logs a new limit before it issues anything. What a leader did just before it ended is not known.
-  const bool is_latest = leader != nullptr && leader->leads() && leader->state_of_().timestamps_below_ms() >= limit_ms;
+  const bool is_latest = leader != nullptr && leader->state_of_().timestamps_below_ms() >= limit_ms;
   return is_latest ? NextTimestampOf(*leader) : MakeTimestamp(limit_ms, 0).value();
 }
 
@@ -74,16 +88,37 @@ void CheckPlacementDriver(const Inspection& at) {
 
 /// A sleeping region is not reported again, so what its store takes for heard must have been.
 void CheckRegionReports(const Inspection& at) {
-  const DriverPlacement* const placement = at.layers.services.driver();
-  const StoreAgent* const agent = placement == nullptr ? nullptr : placement->agent();
-  const std::optional<NodeLayers> driver = at.layers_of(at.cluster.driver);
-  const PdLeader* const leader = driver ? driver->data.pd_leader() : nullptr;
-  if (agent == nullptr || leader == nullptr || !leader->leads()) return;
+  const StoreAgent* const agent = AgentOf(at);
+  const PdLeader* const leader = LeadingDriver(at);
+  if (agent == nullptr || leader == nullptr) return;
   for (const auto& [region, last] : agent->reported_) {
     const RegionReport* const known = leader->coordinator()->view().regions().Find(region);
     if (last.heard_by != leader->term() || known == nullptr || known->region.epoch != last.epoch) continue;
     at.rules.About(at.store, region);
     at.rules.ClaimedAtMost("reported-term", last.term.value(), known->term.value());
+  }
+}
+
+void CheckReportsFollow(const Inspection& at) {
+  std::map<RegionId, ProcessHistory::ReportLags> earlier = std::exchange(at.process.report_lags, {});
+  const PdLeader* const driver = LeadingDriver(at);
+  if (AgentOf(at) == nullptr || driver == nullptr) return;
+  const RegionReport unreported;
+  for (const auto& [region, peer] : at.layers.data.store().peers()) {
+    if (region == kPdRegion || !peer->is_leader()) continue;
+    ProcessHistory::ReportLags& lags = at.process.report_lags[region] = earlier[region];
+    if (const std::pair terms(driver->term(), peer->term()); lags.terms != terms) lags = {.terms = terms};
+    const RegionReport* const found = driver->coordinator()->view().regions().Find(region);
+    const RegionReport& known = found == nullptr ? unreported : *found;
+    const auto has_caught_up = [&raft = peer->raft()](const raft::Progress& member) {
+      return member.state == raft::ProgressState::kReplicate && member.match >= raft.commit();
+    };
+    const auto caught_up = static_cast<uint64_t>(std::ranges::count_if(peer->raft().progress(), has_caught_up));
+    const size_t members = known.region.members.size();
+    at.rules.About(at.store, region);
+    at.rules.Follows("reported-index", known.applied.value(), peer->applied().value(), at.world.Now(), lags.applied);
+    at.rules.Follows("reported-caught-up", members - std::min(members, known.pending.size()), caught_up, at.world.Now(),
+                     lags.caught_up);
   }
 }
 

@@ -111,6 +111,7 @@ void CheckProgress(const Inspection& at) {
   CheckExpiries(at);
   CheckDriversSafePoint(at);
   CheckRegionsSafePoints(at);
+  CheckReportsFollow(at);
 }
 
 }  // namespace orrery::faults

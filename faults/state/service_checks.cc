@@ -5,6 +5,7 @@
 #include "faults/state/component_checks.h"
 #include "faults/state/led_regions.h"
 #include "raft/region/store/store.h"
+#include "runtime/rpc/rpc_transport.h"
 #include "server/node/store_services.h"
 #include "txn/leaders.h"
 
@@ -106,6 +107,8 @@ void CheckServices(const Inspection& at) {
   if (data.admission().bytes() > 0 && raw_requests + txn_requests + backup_requests == 0) {
     at.rules.Held("admitted-bytes", data.admission().bytes(), HasRawWrites(data) ? 1 : 0);
   }
+  const RpcBundles& bundles = services.server().transport_.bundles_;
+  at.rules.Held("unsent-bundles", bundles.open_.size(), bundles.sender_.count());
 
   at.rules.Monotonic("known-time", data.time().ms(), at.process.known_time_ms);
   CheckTimeReached(at, "known-time", data.time().ms());

@@ -256,7 +256,8 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: what a directory must keep") {
   CHECK(After(restart_with_older) == "state-claimed/stored-policy");
 }
 
-TEST_CASE_FIXTURE(InspectedStore, "StateChecker: safe points and timers that stay behind in a cluster without faults") {
+TEST_CASE_FIXTURE(InspectedStore,
+                  "StateChecker: safe points, reports and timers that stay behind in a cluster without faults") {
   const auto stop_collector = [this] {
     world.RunInNode(NodeIdOf(kStore), [this](Runtime&) { services().transactions_.garbage_->loop_.Reset(); });
   };
@@ -272,6 +273,12 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: safe points and timers that sta
     state.gc_safe_point_ = state.gc_safe_point().Next();
     state.services_["export"] = {.safe_point = state.gc_safe_point(), .expires_ms = ServiceSafePoint::kNever};
     expected = "state-stalled/safe-point";
+  }
+  SUBCASE("the report of a region") {
+    StoreAgent::LastReport& last = services().driver()->agent()->reported_.at(peer().region_id());
+    last.next = last.next + seconds(3600);
+    SendToRedis({{"SET", "k", "new"}});
+    expected = "state-stalled/reported-index";
   }
   Cleaner& redis = services().cleanup_.cleaners_.back();
   SUBCASE("a timer that does not fire") {
@@ -407,6 +414,7 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: the services of a store") {
   CHECK(WithEntry(writes.log_end_.names_, {}) == "state-held/log-end-index");
   const std::shared_ptr<void> pause = std::make_shared<int>();
   CHECK(With(writes.pause_, pause) == "state-held/write-pause");
+  CHECK(WithEntry(services().server().transport_.bundles_.open_, {}) == "state-held/unsent-bundles");
   CHECK(WithEntry(services().backups_.pins_.held_, 1) == "state-held/backup-pins");
   CHECK(WithEntry(services().backups_.pins_.ids_, {}) == "state-derived/backup-pin-index");
   CHECK(With(services().feeds_->read_budget_.turn_.locked_, true) == "state-held/feed-read-budget");
