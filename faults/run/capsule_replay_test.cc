@@ -210,6 +210,8 @@ TEST_CASE("Capsule: a fault that does not fit any more is stale, named, and not 
   late.at = Duration(0);
   late.anchor = Anchor{.store = StoreId(2), .boot = 77, .event = AnchorEvent::kBoot, .count = 1};
   recorded.capsule.faults = {kill, again, late};
+  recorded.capsule.choices.buggify_active = 0;  // Some sites crash stores too.
+  recorded.capsule.choices.buggify_sites.clear();
   const Recorded replayed = Replay(recorded.capsule);
   CHECK(IdsOf(replayed.capsule) == std::vector<std::string>{"kill#first"});
   REQUIRE(replayed.report.stale.size() == 2);

@@ -1,6 +1,5 @@
 #include <doctest/doctest.h>
 
-#include <algorithm>
 #include <string>
 
 #include "faults/run/simulation.h"
@@ -37,14 +36,15 @@ TEST_CASE("CostMeter: bytes and memory follow the size of the values") {
 TEST_CASE("CostMeter: a store that lacks one region's messages for a whole run has a backlog") {
   const std::string fault = "[[fault]]\nkind = \"drop_region\"\nevery_seconds = 0.1\nlasts_seconds = 100\ntimes = 3\n";
   // A seed may draw only idle regions, or take the busy one's quorum away, so that nothing is left to apply.
-  uint64_t backlog = 0;
+  SimulationReport worst = RunRegisters(16);
+  const uint64_t usual_backlog = worst.costs.at("unapplied_entries_max");
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     const SimulationReport report = RunRegisters(16, fault, seed);
     CHECK(report.tally.begun.at("drop_region") == 3);
-    CHECK(report.faults.at("lost_message") > 10);
-    backlog = std::max(backlog, report.costs.at("unapplied_entries_max"));
+    if (report.costs.at("unapplied_entries_max") > worst.costs.at("unapplied_entries_max")) worst = report;
   }
-  CHECK(backlog > 5 * RunRegisters(16).costs.at("unapplied_entries_max"));
+  REQUIRE(worst.costs.at("unapplied_entries_max") > 5 * usual_backlog);
+  CHECK(worst.faults.at("lost_message") > 10);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "api/cluster_version.h"
 #include "sim/sim_probes.h"
 
 namespace orrery::faults {
@@ -57,7 +58,9 @@ TEST_CASE("RunPlan: half of the seeds join, also with encryption, and clusters s
   }
   CHECK((joined > 120 && joined < 180));
   CHECK(encrypted > 15);
-  CHECK(versions == std::set<uint32_t>{1, 2, 3});
+  CHECK(versions.size() == kClusterVersion - kFirstClusterVersion);
+  CHECK(*versions.begin() == kFirstClusterVersion);
+  CHECK(*versions.rbegin() == kClusterVersion - 1);
 }
 
 TEST_CASE("RunPlan: every seed has the replicas, the zones and the options of a deployment") {

@@ -133,8 +133,10 @@ def check_placed():
         assert "; the target is reached" in done.stdout, done.stdout
         check_small(out, report["signature"])
     assert "buggify_active = 0\n" in outs[1].read_text() and "buggify_active = 0.25" in big.read_text()
-    assert "[choices.buggify]" not in outs[1].read_text(), "a lying fsync needs no site"
     assert outs[1].read_text() == outs[3].read_text(), "who finished first made a difference"
+    least = LAB / "placed-least.capsule"
+    run("shrink", outs[1], "--out", least, code=0)  # A target may be reached before any site is tried.
+    assert "[choices.buggify]" not in least.read_text(), "a lying fsync needs no site"
 
 
 def main():
