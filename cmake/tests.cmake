@@ -122,10 +122,26 @@ function(orrery_finish_tests)
   file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/gen/tests/corpus/fuzz_targets.inc CONTENT "${fuzz_targets}")
 endfunction()
 
+# An old build folder has cached the system's Python, which nobody chose and which is too old for the tests.
+get_property(help CACHE ORRERY_BROWSER_PYTHON PROPERTY HELPSTRING)
+if(help MATCHES "Debian's own" AND ORRERY_BROWSER_PYTHON STREQUAL /usr/bin/python3)
+  unset(ORRERY_BROWSER_PYTHON CACHE)
+endif()
+set(ORRERY_BROWSER_PYTHON "" CACHE STRING "A Python that has selenium, grpcio and protobuf; if empty, the tests install them")
+
+# Sets `out` to the command that runs a Python script with the libraries of an entry of ci/tools/pinned.toml.
+function(orrery_pinned_python entry out)
+  if(ORRERY_BROWSER_PYTHON)
+    set(${out} ${ORRERY_BROWSER_PYTHON} PARENT_SCOPE)
+  else()
+    set(${out} ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/ci/tools/run.py pinned ${entry} PARENT_SCOPE)
+  endif()
+endfunction()
+
 # orrery_browser_test(name script ARGUMENT...): a Python test that imports tests/browser/browser.py, registered with ctest.
-find_program(ORRERY_BROWSER_PYTHON python3 HINTS /usr/bin DOC "A Python that has selenium, as Debian's own does")
 function(orrery_browser_test name script)
-  add_test(NAME ${name} COMMAND ${ORRERY_BROWSER_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN})
+  orrery_pinned_python(selenium python)
+  add_test(NAME ${name} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN})
   set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS outside ENVIRONMENT
     PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/browser:${CMAKE_SOURCE_DIR}/ci/tools:${CMAKE_SOURCE_DIR}/tests/bad_input)
 endfunction()

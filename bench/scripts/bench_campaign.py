@@ -13,7 +13,7 @@ import subprocess
 import time
 from typing import Any
 
-from bench_viewer import DEBIAN_PYTHON
+import pinned
 from common import (
     BUILD,
     CPUS,
@@ -137,7 +137,7 @@ def long_history(samples: Samples, folder: pathlib.Path, nights: int) -> dict[st
     if shutil.which("chromedriver") is None:
         say("the page is not opened: that needs Chromium, which `ci/deps outside` installs")
         return figures
-    command = [DEBIAN_PYTHON, "-B", ROOT / "tests" / "browser" / "time_paint.py", history / "index.html", "--static"]
+    command = [pinned.python("selenium"), "-B", ROOT / "tests" / "browser" / "time_paint.py", history / "index.html", "--static"]
     return figures | {"page_seconds": float(must(command, "time_paint.py", timeout=300))}
 
 

@@ -7,10 +7,10 @@ import re
 import shutil
 import statistics
 
+import pinned
 from common import BUILD, CPUS, ROOT, Failure, build, fresh_folder, must, program, say, section, write_result
 
 EVENTS_MIN = 200_000
-DEBIAN_PYTHON = "/usr/bin/python3"  # It sees the package python3-selenium.
 
 
 def write_long_page(folder: pathlib.Path) -> tuple[pathlib.Path, int]:
@@ -35,7 +35,7 @@ def first_paint(arguments: argparse.Namespace) -> None:
     build("release", "orrery-sim")
     section("a long run")
     page, events = write_long_page(fresh_folder(BUILD / "bench" / "viewer"))
-    command = [DEBIAN_PYTHON, "-B", ROOT / "tests" / "browser" / "time_paint.py", page]
+    command = [pinned.python("selenium"), "-B", ROOT / "tests" / "browser" / "time_paint.py", page]
     rounds = [json.loads(must(command, "time_paint.py", timeout=300)) for _ in range(arguments.rounds)]
     medians = {"events": events, "page_megabytes": page.stat().st_size / 1e6, "paint_seconds": statistics.median(rounds)}
     section(f"headless Chromium without a GPU, {CPUS} CPUs")

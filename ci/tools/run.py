@@ -7,7 +7,12 @@ import pathlib
 import runpy
 import sys
 
+PYTHON_MIN = (3, 15)  # As in .python-version. This file must stay readable for older versions, so that it can refuse them.
+
 if __name__ == "__main__":
+    if sys.version_info < PYTHON_MIN:
+        sys.exit(f"Orrery's scripts need Python {PYTHON_MIN[0]}.{PYTHON_MIN[1]} or later, but {sys.executable} is Python "
+                 f"{sys.version_info[0]}.{sys.version_info[1]}. Put a newer python3 first on PATH.")
     if len(sys.argv) < 2:
         sys.exit(__doc__)
     sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "bench" / "scripts"))

@@ -46,9 +46,9 @@ set_tests_properties(clients_redis_failover PROPERTIES TIMEOUT 900 SKIP_RETURN_C
 set_tests_properties(clients_go clients_python clients_redis clients_redis_reference clients_redis_apps clients_redis_failover
                      clients_redis_differential clients_redis_events PROPERTIES LABELS outside)
 
-# The system's interpreter, because it sees Debian's grpcio.
+orrery_pinned_python(grpc python)
 foreach(name IN ITEMS differential etcdctl)
   add_test(NAME clients_etcd_${name}
-           COMMAND ${ORRERY_BROWSER_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/etcd/${name}_test.py $<TARGET_FILE:orrery>)
+           COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/etcd/${name}_test.py $<TARGET_FILE:orrery>)
   set_tests_properties(clients_etcd_${name} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 LABELS outside)
 endforeach()

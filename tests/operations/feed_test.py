@@ -11,6 +11,7 @@ import textwrap
 import time
 import zoneinfo
 
+import pinned
 from backup_case import ABSENT, REFUSED, STORAGE, UNAVAILABLE, USAGE
 from cluster_case import ORRERY, main
 from clusters import DevCluster
@@ -161,8 +162,8 @@ class Grpc(FeedCase):
         must(["protoc", "-I", "api/proto", "--python_out", self.folder, "watchpb.proto"], "protoc", cwd=ROOT)
         self.transact(cluster, "put orders/1 new", "put other x")
         addresses = [f"127.0.0.1:{cluster.port(store, 'tikv_address')}" for store in cluster.stores]
-        self.background("copies", "/usr/bin/python3", ROOT / "examples" / "feed" / "follow.py", *addresses, "--prefix", "orders/",
-                        env={"PYTHONPATH": str(self.folder)})
+        self.background("copies", pinned.python("grpc"), ROOT / "examples" / "feed" / "follow.py", *addresses,
+                        "--prefix", "orders/", env={"PYTHONPATH": str(self.folder)})
         self.until("it has the snapshot", lambda: self.lines("copies"))
         cluster.stop(1, kill=True)
         self.transact(cluster, "del orders/1", "put orders/2 paid")

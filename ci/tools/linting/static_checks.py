@@ -16,15 +16,15 @@ import sys
 import time
 from collections.abc import Callable
 
-from common import BUILD, CPUS, ROOT, Failure, capture, choose, must, run_main, say
+import pinned
+from common import CPUS, ROOT, Failure, capture, choose, run_main, say
 from linting import clang_tidy
 from linting.added_files import added_files, is_test, recently_changed
 from score import Score
 
-RUFF = "ruff==0.6.9"  # Debian 12 has no package of it.
-TSC = ["tsc", "--noEmit", "--allowJs", "--checkJs", "--strict", "--target", "es2022", "--lib", "es2022,dom,dom.iterable",
-       "--typeRoots", "none", "--noUnusedLocals", "--noUnusedParameters", "--noImplicitReturns", "--noFallthroughCasesInSwitch",
-       "--allowUnreachableCode", "false"]
+TSC_OPTIONS = ["--noEmit", "--allowJs", "--checkJs", "--strict", "--target", "es2022", "--lib", "es2022,dom,dom.iterable",
+               "--typeRoots", "none", "--noUnusedLocals", "--noUnusedParameters", "--noImplicitReturns",
+               "--noFallthroughCasesInSwitch", "--allowUnreachableCode", "false"]
 
 
 def complaints_of(command: list[str], files: list[str]) -> list[str]:
@@ -35,16 +35,12 @@ def complaints_of(command: list[str], files: list[str]) -> list[str]:
 
 
 def run_ruff(files: list[str]) -> list[str]:
-    programs = BUILD / "tools" / RUFF.replace("==", "-") / "bin"
-    if not (programs / "ruff").exists():
-        must([sys.executable, "-m", "venv", programs.parent], "creating an environment for ruff")
-        must([programs / "python", "-m", "pip", "install", "-q", RUFF], "installing ruff", timeout=600)
-    return complaints_of([str(programs / "ruff"), "check", "--quiet", "--no-cache", "--config", str(ROOT / "ruff.toml")],
+    return complaints_of([str(pinned.program("ruff")), "check", "--quiet", "--no-cache", "--config", str(ROOT / "ruff.toml")],
                          [path for path in files if path.endswith(".py")])
 
 
 def run_mypy(files: list[str]) -> list[str]:
-    return complaints_of(["mypy", "--config-file", str(ROOT / "mypy.ini")],
+    return complaints_of([str(pinned.program("mypy")), "--config-file", str(ROOT / "mypy.ini")],
                          [path for path in files if path.endswith(".py") and not is_test(path)])
 
 
@@ -54,7 +50,8 @@ def run_tsc(files: list[str]) -> list[str]:
     for path in files:
         if path.endswith(".js") and not is_test(path):
             pages.setdefault(os.path.dirname(path), []).append(path)
-    return [complaint for scripts in pages.values() for complaint in complaints_of(TSC, scripts)]
+    command = [str(pinned.program("tsc")), *TSC_OPTIONS]
+    return [complaint for scripts in pages.values() for complaint in complaints_of(command, scripts)]
 
 
 def run_clang_format(_: list[str], root: pathlib.Path = ROOT) -> list[str]:

@@ -13,6 +13,7 @@ import math
 import sys
 import time
 
+import pinned
 from nightly import branch_coverage
 from common import (BUILD, CPUS, EXIT_CODES, ROOT, Failure, build, capture, run_main, say, scenario_names, section, simulate,
                     table, write_result)
@@ -69,7 +70,7 @@ def measure(out, full):
     filters = [word for folder in product_folders() for word in ("--filter", f"{folder}/")]
     excludes = [word for pattern in LEFT_OUT for word in ("--exclude", pattern)]
     # Our sources have paths from the root, so --relative-only spares gcov the system's headers.
-    done = capture(["gcovr", "--root", ROOT, "--gcov-executable", "gcov --relative-only", *filters, *excludes,
+    done = capture([pinned.program("gcovr"), "--root", ROOT, "--gcov-executable", "gcov --relative-only", *filters, *excludes,
                     "--exclude-unreachable-branches", "--gcov-ignore-parse-errors", "-j", CPUS, "--json-summary", out,
                     "--json", full, BUILD / "coverage"], timeout=1800)
     # gcovr only warns when it drops an object whose sources it cannot find.
