@@ -74,7 +74,7 @@ class Files(unittest.TestCase):
     def test_a_patch_is_caught_only_if_it_builds_and_a_test_fails(self):
         self.enterContext(mock.patch.object(checker_mutants, "BUILT", self.folder / "out"))
         (self.folder / "a.cc").write_text(SOURCE + "\n")
-        made = Build(self.folder, self.folder, [Batch(("g++", "-std=c++20"), "a.o", '#include "a.cc"\n', ("a.cc",))],
+        made = Build(self.folder, self.folder, [Batch(("g++", "-std=c++23"), "a.o", '#include "a.cc"\n', ("a.cc",))],
                      ["g++", "a.o"], "tests")
 
         def outcome(old, new):

@@ -125,7 +125,7 @@ def build_program(build: Build, mutants: Mapping[int, Mutant], out: pathlib.Path
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
         rejected = set().union(*pool.map(lambda batch: compile_batch(build, batch, mutants, patched or {}, mains[batch]), mains))
     compiler, *inputs = build.link
-    must([compiler, "-std=c++20", "-O2", f"-I{ROOT}", "-o", out / "switch.o", "-c", f"{SWITCH}.cc"], "compiling the switch")
+    must([compiler, "-std=c++23", "-O2", f"-I{ROOT}", "-o", out / "switch.o", "-c", f"{SWITCH}.cc"], "compiling the switch")
     # A library's member is not linked once an object in front of it defines its symbols.
     replaced = {batch.output for batch in mains}
     must([compiler, out / "switch.o", *(main.with_suffix(".o") for main in mains.values()),

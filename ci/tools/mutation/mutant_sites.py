@@ -1,7 +1,7 @@
 """Finds every possible mutant of C++ sources with libclang. Results are cached by the content of each source.
 
-libclang places all that a macro expands to at the macro's name, and before version 17 it does not tell a node's operator. So
-the syntax tree gives the extents, and the text between them says what a node is.
+libclang places all that a macro expands to at the macro's name. So the syntax tree gives the extents, and the text between
+them says what a node is.
 """
 
 import concurrent.futures
@@ -15,10 +15,9 @@ import re
 import sys
 from collections.abc import Iterator, Sequence
 
-from clang import cindex  # type: ignore[import]
-
-from common import ROOT, Failure, must
-from mutation import mutation
+from common import ROOT, Failure
+from mutation import libclang, mutation
+from mutation.libclang import cindex
 from mutation.mutation import (
     ALWAYS,
     BOUNDARY,
@@ -68,7 +67,7 @@ class Node:
     def text(self) -> str:
         return self.source[self.start:self.end]
 
-    def children(self) -> list["Node"]:
+    def children(self) -> list[Node]:
         nodes = [Node(cursor, self.source) for cursor in self.cursor.get_children()]
         if self.kind == "UNEXPOSED_EXPR" and [node.kind for node in nodes] in (["CALL_EXPR"], ["UNARY_OPERATOR"]):
             nodes[0].start, nodes[0].end = self.start, self.end  # A comparison that C++20 rewrites has a shorter extent.
@@ -77,7 +76,7 @@ class Node:
     def is_expression(self) -> bool:
         return self.kind != "UNKNOWN" and self.cursor.kind.is_expression()
 
-    def statements(self) -> list["Node"]:
+    def statements(self) -> list[Node]:
         return self.children() if self.kind == "COMPOUND_STMT" else [self]
 
 
@@ -222,8 +221,7 @@ class ConditionFinder(Finder):
 def parse(root: pathlib.Path, batch: list[unity.Source], flags: Sequence[str], every_condition: bool) -> dict[str, list[Mutant]]:
     """The mutants of each source of a batch."""
     main = str(root / "batch.cc")
-    resources = must(["clang", "-print-resource-dir"], "asking clang for its own headers").strip()
-    options = ["-std=c++20", "-w", f"-resource-dir={resources}", f"-I{root}", *flags]
+    options = [*libclang.options(), "-w", f"-I{root}", *flags]
     unit = cindex.Index.create().parse(main, options, [(main, unity.text_of(batch))])
     if errors := [str(one) for one in unit.diagnostics if one.severity >= cindex.Diagnostic.Error]:
         raise Failure("libclang cannot parse the sources: " + " / ".join(errors[:3]))
@@ -246,7 +244,8 @@ def find(root: pathlib.Path, paths: Sequence[str], flags: Sequence[str], jobs: i
     """The mutants of the sources, which are paths below `root`, in a fixed order. `flags`: their -I and -D options.
 
     `every_condition` adds the mutants of ConditionFinder, which replace those of other kinds that make the same change."""
-    generator = pathlib.Path(__file__).read_bytes() + pathlib.Path(mutation.__file__).read_bytes() + bytes([every_condition])
+    modules = (__file__, mutation.__file__, libclang.__file__)
+    generator = b"".join(pathlib.Path(module).read_bytes() for module in modules) + bytes([every_condition])
     files = {path: cache / hashlib.sha256(generator + path.encode() + (root / path).read_bytes()).hexdigest() for path in paths}
     cache.mkdir(parents=True, exist_ok=True)
     batches = unity.plan([unity.parse(root, path) for path in paths if not files[path].exists()], BATCH_LINES_MAX)

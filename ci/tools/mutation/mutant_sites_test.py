@@ -1,4 +1,4 @@
-"""Which mutants are generated, and that each, switched on in a real program, does what its name says. Needs python3-clang."""
+"""Which mutants are generated, and that each, switched on in a real program, does what its name says. Needs libclang."""
 import array
 import os
 import pathlib
@@ -110,7 +110,7 @@ class Generator(unittest.TestCase):
         return mutant_sites.find(cls.root, paths, [], 1, cls.root / "cache")
 
     def build(self, mutants, main=MAIN, source="mutated.cc"):
-        batch = mutant_build.Batch(("g++", "-std=c++20"), "main.o", main, (source,))
+        batch = mutant_build.Batch(("g++", "-std=c++23"), "main.o", main, (source,))
         build = mutant_build.Build(self.root, self.root, [batch], ["g++", "main.o"])
         return mutant_build.build_program(build, mutants, self.root / "out", 1)
 
@@ -129,7 +129,7 @@ class Generator(unittest.TestCase):
         file = self.root / "counts"
         file.write_bytes(bytes(16 * len(self.mutants)))
         clean = self.results(ORRERY_MUTANT_COUNTS=str(file))
-        subprocess.run(["g++", "-std=c++20", "-xc++", "-", "-o", "plain"], input=MAIN, text=True, cwd=self.root, check=True)
+        subprocess.run(["g++", "-std=c++23", "-xc++", "-", "-o", "plain"], input=MAIN, text=True, cwd=self.root, check=True)
         self.assertEqual(clean, subprocess.check_output([self.root / "plain"], text=True).splitlines())
         counts = array.array("Q", file.read_bytes())
         for number, one in enumerate(self.mutants):

@@ -13,7 +13,7 @@ from replay import regressions
 from suite import smoke
 
 SEEDS_RUN_TWICE = 2
-CLANG_PYTHON = os.environ.get("ORRERY_CLANG_PYTHON", "/usr/bin/python3")  # As in ci/mutate.
+CLANG_PYTHON = os.environ.get("ORRERY_CLANG_PYTHON") or sys.executable  # As in ci/mutate.
 PROGRAMS = ("orrery", "orrery-sim")
 
 
