@@ -1,12 +1,17 @@
-"""The paths, addresses and names that exist only inside the namespaces."""
+"""The paths, addresses and names that are used inside the namespaces."""
 
 import pathlib
+import sys
 
 TOP = pathlib.Path("/run/orrery")
 SOURCE = TOP / "source"  # The checkout.
 PROGRAMS = TOP / "programs"  # It has a numbered folder for each folder of programs.
 INPUT = TOP / "input"
 WORK = TOP / "work"
+
+# The running Python, without its links and its virtual environment. It has the same path inside and outside.
+PYTHON_PREFIX = pathlib.Path(sys.base_prefix).resolve()
+PYTHON = PYTHON_PREFIX / "bin" / f"python{sys.version_info.major}.{sys.version_info.minor}"
 
 PACKAGE, BASE = INPUT / "orrery.deb", INPUT / "base.tar"
 EARLIER_CHART = INPUT / "earlier.tar"  # The folder deploy of release 0.4.0.
@@ -30,5 +35,4 @@ ENVIRONMENT = {
 
 
 def module_command(module: str) -> list[str]:
-    """The system's Python, because one in a home directory is out of reach inside."""
-    return ["/usr/bin/python3", str(SOURCE / "ci" / "tools" / "run.py"), module]
+    return [str(PYTHON), str(SOURCE / "ci" / "tools" / "run.py"), module]

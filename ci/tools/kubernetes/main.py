@@ -60,7 +60,7 @@ def kubernetes_running(programs: Sequence[pathlib.Path]) -> Iterator[None]:
     ready = WORK / layout.READY_FILE.name
     if ready.exists():
         start(tools.as_root(["rm", ready])).wait()  # A run that was killed has left it.
-    holder = start(tools.as_root([sys.executable, "-B", ROOT / "ci" / "tools" / "run.py", "kubernetes.namespaces", WORK, INPUT,
+    holder = start(tools.as_root([layout.PYTHON, "-B", ROOT / "ci" / "tools" / "run.py", "kubernetes.namespaces", WORK, INPUT,
                                   *programs]))
     try:
         with stage("starting Kubernetes"):

@@ -34,9 +34,21 @@ def mount(source: str, target: object, kind: str = "", flags: int = 0) -> None:
         raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), f"{target} as a mount point")
 
 
+def bring_into_reach(folder: pathlib.Path, descriptor: int) -> None:
+    """Mounts an opened folder at its own path if that is hidden, or leads through a closed folder such as a home directory."""
+    if os.access(folder, os.X_OK):
+        return
+    for parent in reversed(folder.parents):
+        if parent.exists() and not os.access(parent, os.X_OK):
+            mount("tmpfs", parent, "tmpfs")
+    folder.mkdir(parents=True)
+    mount(f"/proc/self/fd/{descriptor}", folder, flags=BIND | RECURSIVE)
+
+
 def furnish(folders: dict[pathlib.Path, pathlib.Path]) -> None:
     """Becomes the namespace's root, and mounts the machine's `folders`, which are given by their paths inside."""
     opened = {inside: os.open(outside, os.O_PATH) for inside, outside in folders.items()}  # While their parents are in reach.
+    python = os.open(layout.PYTHON_PREFIX, os.O_PATH)
     resolver = pathlib.Path("/etc/resolv.conf").resolve()
     os.setgroups([])
     os.setresgid(0, 0, 0)
@@ -50,6 +62,7 @@ def furnish(folders: dict[pathlib.Path, pathlib.Path]) -> None:
         mount(f"/proc/self/fd/{descriptor}", inside, flags=BIND | RECURSIVE)
     for folder in ("/tmp", "/var/tmp"):
         mount("tmpfs", folder, "tmpfs")
+    bring_into_reach(layout.PYTHON_PREFIX, python)
     own_resolver = layout.TOP / "resolv.conf"
     own_resolver.write_text(f"nameserver {layout.NODE_ADDRESS}\nsearch cluster.local\noptions ndots:3\n")
     if resolver.is_relative_to("/run"):
