@@ -44,10 +44,10 @@ class Source:
     # What the project's headers that it includes declare.
     imports: frozenset[str] = frozenset()
 
-    def meets_header_of(self, other: "Source") -> bool:
+    def meets_header_of(self, other: Source) -> bool:
         return any(alias is None and name in other.imports and name not in self.imports for name, alias in self.declares.items())
 
-    def may_follow(self, earlier: "Source") -> bool:
+    def may_follow(self, earlier: Source) -> bool:
         if self.meets_header_of(earlier) or earlier.meets_header_of(self):
             return False
         shared = (earlier.declares.keys() & self.mentions) - earlier.numbered

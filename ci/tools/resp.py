@@ -17,7 +17,7 @@ class Error(str):
 class Frame(NamedTuple):
     """A reply as it was sent. `kind` is its first byte; a map's `value` has keys and values in turn, and a null's is None."""
     kind: str
-    value: "bytes | list[Frame] | None"
+    value: bytes | list[Frame] | None
 
     def plain(self) -> Any:
         """None, an int, a float, a str, an Error, or a list of these. Bytes that are not UTF-8 become surrogates."""
@@ -60,7 +60,7 @@ class Redis:
             self.socket = tls.wrap_socket(self.socket)
         self.stream = self.socket.makefile("rb")
 
-    def __enter__(self) -> "Redis":
+    def __enter__(self) -> Redis:
         return self
 
     def __exit__(self, *_: object) -> None:

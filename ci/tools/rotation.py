@@ -4,9 +4,6 @@ import itertools
 import math
 import time
 from collections.abc import Iterator, Sequence
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
 def today() -> int:
@@ -14,7 +11,7 @@ def today() -> int:
     return int(time.time()) // 86400
 
 
-def rotated(items: Sequence[T], day: int) -> list[T]:
+def rotated[T](items: Sequence[T], day: int) -> list[T]:
     """All items. Consecutive days start far apart, and len(items) days start at every item once."""
     if not items:
         return []
@@ -23,7 +20,7 @@ def rotated(items: Sequence[T], day: int) -> list[T]:
     return [*items[first:], *items[:first]]
 
 
-def within(items: Sequence[T], seconds: float) -> Iterator[T]:
+def within[T](items: Sequence[T], seconds: float) -> Iterator[T]:
     """Yields the first item, then further ones until `seconds` have passed."""
     ends = time.monotonic() + seconds
     for item in items:

@@ -1,6 +1,6 @@
 """What gdb does once `orrery-sim --break-at` has stopped. debugger.cc embeds it, and calls show_stop()."""
 
-import gdb  # type: ignore[import]
+import gdb  # type: ignore[import-untyped]
 
 # Frames that only stop the program or record the failure. Whoever called them has the evidence.
 MESSENGERS = ("orrery_violation", "BreakAtEvent::", "ClusterOracle::Break", "SimCluster::Break", "ModuleWorkload::Call::Fail",

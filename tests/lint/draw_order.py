@@ -22,7 +22,7 @@ class Node:
     """A token, or an opening bracket with what it holds."""
     text: str
     offset: int
-    parts: list["Node"] = dataclasses.field(default_factory=list)
+    parts: list[Node] = dataclasses.field(default_factory=list)
 
     def words(self) -> list[str]:
         return [part.text for part in self.parts]
@@ -30,7 +30,7 @@ class Node:
     def is_block(self) -> bool:
         return self.text == "{" and any(part.text == ";" or part.is_block() for part in self.parts)
 
-    def groups(self) -> Iterator["Node"]:
+    def groups(self) -> Iterator[Node]:
         yield self
         for part in self.parts:
             if part.parts:

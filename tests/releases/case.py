@@ -44,7 +44,7 @@ def known_part(found, recorded):
     if isinstance(found, dict) and isinstance(recorded, dict):
         return {name: known_part(value, recorded[name]) for name, value in found.items() if name in recorded}
     if isinstance(found, list) and isinstance(recorded, list) and len(found) == len(recorded):
-        return list(map(known_part, found, recorded))
+        return list(map(known_part, found, recorded, strict=True))
     return found
 
 

@@ -4,7 +4,7 @@ import json
 import secrets
 import time
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from common import Failure, capture, must, say, wait_for
 from kubernetes import layout
@@ -13,7 +13,6 @@ PATIENCE_SECONDS = 400  # Only ends a hang. It is less than a store's wait befor
 FREE_VOLUMES = 12
 STORES = "app.kubernetes.io/component=store"
 Object = dict[str, Any]
-T = TypeVar("T")
 
 
 def expect(condition: object, complaint: str) -> None:
@@ -21,7 +20,7 @@ def expect(condition: object, complaint: str) -> None:
         raise Failure(complaint)
 
 
-def eventually(what: str, condition: Callable[[], T | None]) -> T:
+def eventually[T](what: str, condition: Callable[[], T | None]) -> T:
     """The first true result. It asks once a second, because most conditions start a process."""
     def ask() -> T | None:
         if not (answer := condition()):

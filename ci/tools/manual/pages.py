@@ -27,7 +27,7 @@ def spans(text: str) -> list[str]:
 
 def shell_lines(text: str) -> list[str]:
     """Every line that may be a command: of shell blocks, after a console's prompt, of indented code, and in backquotes."""
-    lines = []
+    lines: list[str] = []
     for language, code in blocks(text.replace("\\\n", " "), "sh", "console"):
         lines += code.splitlines() if language == "sh" else re.findall(r"^\$ (.*)", code, re.MULTILINE)
     return lines + INDENTED.findall(FENCED.sub("", text.replace("\\\n", " "))) + spans(text)

@@ -45,7 +45,7 @@ class Command:
         return bool(re.search(r"\[OPTIONS\] \w+ \[?SUBCOMMAND", self.help))
 
     @functools.cached_property
-    def subcommands(self) -> dict[str, "Command"]:
+    def subcommands(self) -> dict[str, Command]:
         path = (*self.path, "DIR") if self.takes_argument_first else self.path
         return {name: Command(self.program, (*path, name)) for name in listed_commands(self.help)}
 
@@ -54,7 +54,7 @@ class Command:
         """Those that begin a line of the help, or stand in brackets in its usage, but not those that a description mentions."""
         return {flag for names in re.findall(r"(?:^ {2,6}|\[)(-[\w,-]+)", self.help, re.MULTILINE) for flag in names.split(",")}
 
-    def tree(self) -> Iterator["Command"]:
+    def tree(self) -> Iterator[Command]:
         yield self
         for command in self.subcommands.values():
             yield from command.tree()

@@ -12,7 +12,6 @@ import shutil
 import tempfile
 from collections.abc import Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from typing import TypeVar
 
 from common import BUILD, CPUS, ROOT, Failure, build, fresh_folder, must, say
 from mutation import mutant_build, mutant_trial
@@ -30,8 +29,6 @@ SLOW_TEST_SECONDS = 0.05
 # A run with a mutant may take ten times as long as without, and at least so many CPU seconds.
 QUICK_TESTS_SECONDS, SLOW_TESTS_SECONDS, ALL_TESTS_SECONDS = 2, 30, 120
 PASSES = "every test passes"
-
-Item = TypeVar("Item")
 
 
 @dataclasses.dataclass
@@ -64,7 +61,7 @@ def read_list(path: pathlib.Path) -> dict[str, str]:
     return listed
 
 
-def part_of(items: Sequence[Item], part: str) -> Sequence[Item]:
+def part_of[Item](items: Sequence[Item], part: str) -> Sequence[Item]:
     """`part` is I/N. The parts 0/N to N-1/N together hold every item once."""
     match = re.fullmatch(r"(\d+)/(\d+)", part)
     if not match or int(match[1]) >= int(match[2]):

@@ -169,7 +169,7 @@ class SteadyLoad:
         self._has_ended = False
         self._in_round = threading.Lock()
 
-    def __enter__(self) -> "SteadyLoad":
+    def __enter__(self) -> SteadyLoad:
         self._pool = concurrent.futures.ThreadPoolExecutor(1)
         self._running = self._pool.submit(self._run)
         return self
