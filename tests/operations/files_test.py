@@ -141,7 +141,7 @@ class Owners(FilesCase):
 
     def test_a_migration(self):
         with tarfile.open(ROOT / "tests/releases/data/6e614ba-clean.tar.xz") as archive:
-            archive.extractall(self.folder, numeric_owner=True)
+            archive.extractall(self.folder)
         stores = sorted(self.folder.glob("store-*"))
         for store in stores:
             give(store, OWNER)

@@ -541,9 +541,7 @@ class Compaction(InspectCase):
 class Releases(InspectCase):
     def unpack(self, name):
         with tarfile.open(ROOT / f"tests/releases/data/{name}.tar.xz") as archive:
-            archive.extractall(self.folder / name, numeric_owner=True)
-        for path in (self.folder / name).rglob("*"):
-            os.chown(path, os.geteuid(), -1)
+            archive.extractall(self.folder / name)
         return self.folder / name
 
     def assert_holds(self, listing, *scans):
