@@ -73,7 +73,7 @@ class Fetching(unittest.TestCase):
                     if "FetchContent" in code)
         (folder / "app").mkdir()
         (folder / "app" / "CMakeLists.txt").write_text(f"""
-            cmake_minimum_required(VERSION 3.25)
+            cmake_minimum_required(VERSION 4.4)
             project(app LANGUAGES CXX)
             add_executable(app {ROOT}/examples/cluster/tickets.cc)
             {lines.replace("URL", (folder / "orrery").as_uri()).replace("COMMIT", "main")}

@@ -9,7 +9,7 @@ import unittest
 from common import ROOT, capture, must
 from stand_ins import Project
 
-BUILD_FILE = r"""cmake_minimum_required(VERSION 3.25)
+BUILD_FILE = r"""cmake_minimum_required(VERSION 4.4)
 project(orrery VERSION 1.2.3 LANGUAGES NONE)
 execute_process(COMMAND git -C ${CMAKE_SOURCE_DIR} rev-parse --short=12 HEAD OUTPUT_VARIABLE id OUTPUT_STRIP_TRAILING_WHITESPACE)
 file(GENERATE OUTPUT orrery CONTENT "#!/bin/sh\necho 'orrery 1.2.3 (commit ${id}, data format 1)'\n"

@@ -60,9 +60,10 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char*, unsigned long) {
 }
 """
 
-BUILD_FILE = r"""cmake_minimum_required(VERSION 3.25)
+BUILD_FILE = r"""cmake_minimum_required(VERSION 4.4)
 project(stand_in CXX)
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 include(options.cmake)
 file(GLOB product %s)
@@ -119,7 +120,8 @@ def make_stand_in_project(root: pathlib.Path) -> None:
     write_files(root, FILES)
     for name in ("CMakePresets.json", "cmake/options.cmake", ".clang-tidy"):
         shutil.copy(ROOT / name, root)
-    write_files(root, {"cmake/unity.py": (ROOT / "cmake" / "unity.py").read_text()})  # ci/tidy plans its batches with it.
+    # The presets name the first, and ci/tidy plans its batches with the second.
+    write_files(root, {name: (ROOT / name).read_text() for name in ("cmake/clang.cmake", "cmake/unity.py")})
     git("init", "-q", "-b", "main")
     git("add", "-A")
     git("commit", "-qm", "start")
