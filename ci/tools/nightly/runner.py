@@ -4,6 +4,7 @@ import contextlib
 import dataclasses
 import enum
 import json
+import mmap
 import os
 import pathlib
 import signal
@@ -11,7 +12,7 @@ import sys
 import time
 import traceback
 from collections.abc import Callable
-from typing import IO, NoReturn
+from typing import NoReturn
 
 from common import BUILD, Failure
 from nightly import logs
@@ -90,14 +91,14 @@ class Runner:
         adopt_orphans()
         earlier_logs = logs.names()
         sys.stdout.flush()
-        with open(os.memfd_create("ending"), "w+") as answer:
+        with mmap.mmap(-1, 1 << 24) as answer:  # The child shares this memory, so it can answer even if the disk is full.
             child = os.fork()
             if child == 0:
                 self._be_child(work, answer)
             try:
                 while (code := reap().get(child)) is None and not self.signal and self.now() < until:
                     time.sleep(0.05)
-                answer_text = os.pread(answer.fileno(), 1 << 24, 0) if code == 0 else b""
+                answer_text = answer.readline() if code == 0 else b""
                 # The logs are read first, because stopping a program's children makes it print failures.
                 printed = None if answer_text else logs.first_failure(logs.names() - earlier_logs)
             finally:
@@ -111,14 +112,13 @@ class Runner:
             return Ending(End.FAILED, f"its process ended without a result (exit {code})")
         return Ending(End.FAILED, f"it was cut short after it had printed: {printed}") if printed else Ending(End.STOPPED)
 
-    def _be_child(self, work: Callable[[], object], answer: IO[str]) -> NoReturn:
+    def _be_child(self, work: Callable[[], object], answer: mmap.mmap) -> NoReturn:
         code = 1
         try:
             # The child must not outlive the programs that are stopped with it and report their end as a failure.
             signal.signal(signal.SIGTERM, signal.SIG_DFL)
             ending = attempt(work)
-            json.dump([ending.how.value, ending.words], answer)
-            answer.flush()
+            answer.write(json.dumps([ending.how.value, ending.words]).encode() + b"\n")
             code = 0
             sys.stdout.flush()
         finally:
