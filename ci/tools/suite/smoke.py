@@ -1,6 +1,6 @@
 """Smoke tests of the scripts in ci/; `ci/test --outside` runs them. Alone: python3 ci/tools/run.py suite.smoke [SCRIPT...]
 
-Every script must print its help and must have a small run in RUNS, or be one that .ci/run runs in full. No verdict depends on
+Every script must print its help and must have a small run in RUNS, or be one that is run in full elsewhere. No verdict depends on
 speed: the limit of time only ends a run that hangs.
 """
 
@@ -17,6 +17,7 @@ from suite.smoke_project import make_release_project, make_stand_in_project
 HANG_SECONDS = 900
 PROJECTS = CHECKOUT, RELEASE, STAND_IN = "checkout", "release", "stand-in"
 RUN_IN_FULL = {"test", "demo", "lint",
+               "toolchain",  # It replaces the system's compilers, so only the workflows run it.
                "budget", "campaign", "issues", "release", "replay"}  # These by their own tests, in a project of stand_ins.py.
 
 

@@ -22,6 +22,7 @@ int Clamp(int value, bool limited);
 int main(int argc, char** argv) {
   if (argc > 1 && strcmp(argv[1], "shrink") == 0) {
     FILE* capsule = fopen(argv[argc - 1], "w");
+    if (capsule == nullptr) return 1;
     fputs("[expected]\nsignature = \"safety/lost\"\n", capsule);
     fclose(capsule);
     puts("1 faults (of 9), 2 operations (of 90), 40 bytes, 3 runs in 0 s, 0 CPU s");
