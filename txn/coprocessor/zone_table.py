@@ -4,11 +4,13 @@
 The build runs this because node code may not read the machine's zone files. sql_time.cc includes the result.
 """
 
+import os
 import sys
 import zoneinfo
 from datetime import datetime, timedelta
 from pathlib import Path
 
+SYSTEM_ZONES = Path("/usr/share/zoneinfo")
 LAST_SECOND = 2**31 - 1
 # Since 1970 no zone has changed its offset twice within six days.
 STEP_SECONDS = 4 * 86400
@@ -36,6 +38,9 @@ def transitions(zone: zoneinfo.ZoneInfo) -> tuple[tuple[int, int], ...]:
 def main() -> None:
     if len(sys.argv) != 2:
         sys.exit(__doc__)
+    # Some builds of Python bring zone files of their own, whose changes the build does not track.
+    if SYSTEM_ZONES.is_dir() and "PYTHONTZPATH" not in os.environ:
+        zoneinfo.reset_tzpath([SYSTEM_ZONES])
     names = sorted(zoneinfo.available_timezones() - {"localtime", "Factory"})
     if not names:
         sys.exit("No time zone database was found: install the package tzdata.")
