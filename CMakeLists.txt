@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(orrery VERSION 0.5.0 LANGUAGES C CXX)
 
 if(NOT PROJECT_IS_TOP_LEVEL)
@@ -6,9 +6,10 @@ if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)  # The installed headers must still compile as C++20, for programs of earlier releases.
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
@@ -16,6 +17,7 @@ include(cmake/options.cmake)
 list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER sh ${CMAKE_SOURCE_DIR}/cmake/compile.sh)
 list(PREPEND CMAKE_C_COMPILER_LAUNCHER sh ${CMAKE_SOURCE_DIR}/cmake/compile.sh)
 include(cmake/dependencies.cmake)
+include(cmake/cxx_runtime.cmake)
 include(cmake/unity.cmake)
 include(cmake/precompiled.cmake)
 include(cmake/quick.cmake)

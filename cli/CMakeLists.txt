@@ -44,6 +44,7 @@ orrery_program(orrery
   LIBRARIES ${ORRERY_ALLOCATOR} orrery_cli orrery_version COMMAND)
 # `cmake --install` needs the shared libraries too. They add little, since the program is made of the same code.
 add_dependencies(orrery orrery_package orrery_client_package)
+orrery_use_installed_runtime(orrery bin)
 install(TARGETS orrery RUNTIME DESTINATION bin)
 
 orrery_test(orrery_cli_test

@@ -34,18 +34,20 @@ include(CheckCXXSourceCompiles)
 set(CMAKE_REQUIRED_QUIET ON)
 check_cxx_source_compiles([[
   #include <version>
-  #if !defined(__GLIBC__) || _GLIBCXX_RELEASE < 12 || __cpp_concepts < 201907L
+  #if !defined(__GLIBC__) || _GLIBCXX_RELEASE < 16 || __cplusplus < 202302L
   #error
   #endif
   int main() {}
   ]] ORRERY_HAS_TOOLCHAIN)
 if(NOT ORRERY_HAS_TOOLCHAIN)
   unset(ORRERY_HAS_TOOLCHAIN CACHE)  # Asked again after an upgrade.
+  message(FATAL_ERROR "Orrery needs a C++23 compiler with glibc and the libstdc++ of GCC 16 or later: see docs/operate/platforms.md.")
 endif()
-orrery_require("a C++20 compiler with glibc and the libstdc++ of GCC 12 or later" g++ ORRERY_HAS_TOOLCHAIN)
 
-find_package(Python3 3.11 QUIET COMPONENTS Interpreter)
-orrery_require("Python 3.11 or later" python3 Python3_FOUND)
+find_package(Python3 3.15 QUIET COMPONENTS Interpreter)
+if(NOT Python3_FOUND)
+  message(FATAL_ERROR "Orrery needs Python 3.15 or later: see docs/operate/platforms.md.")
+endif()
 find_package(Boost 1.81 CONFIG QUIET COMPONENTS context)
 orrery_require("Boost 1.81 or later with Boost.Context" libboost-context-dev Boost_FOUND)
 orrery_find_package(Threads libc6-dev)
@@ -71,12 +73,11 @@ orrery_find_header(hiredis/hiredis.h libhiredis-dev)
 orrery_find_header(toml++/toml.h libtomlplusplus-dev)
 orrery_find_header(xxhash.h libxxhash-dev)
 
-# GCC installs libbacktrace among its own files. Clang finds that folder, but must not see the other headers in it.
-execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=libbacktrace.a OUTPUT_VARIABLE archive)
-get_filename_component(gcc_folder "${archive}" DIRECTORY)
-find_library(ORRERY_BACKTRACE_LIBRARY backtrace HINTS ${gcc_folder})
-find_file(ORRERY_BACKTRACE_HEADER backtrace.h HINTS ${gcc_folder}/include)
-orrery_require(libbacktrace g++ ORRERY_BACKTRACE_LIBRARY ORRERY_BACKTRACE_HEADER)
+# Debian installs libbacktrace among the files of its own GCC. The compiler must not see the other headers in that folder.
+file(GLOB gcc_folders /usr/lib/gcc/${CMAKE_SYSTEM_PROCESSOR}-*/*)
+find_library(ORRERY_BACKTRACE_LIBRARY backtrace HINTS ${gcc_folders})
+find_file(ORRERY_BACKTRACE_HEADER backtrace.h HINTS ${gcc_folders} PATH_SUFFIXES include)
+orrery_require(libbacktrace gcc ORRERY_BACKTRACE_LIBRARY ORRERY_BACKTRACE_HEADER)
 file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/gen/backtrace.h CONTENT "#include \"${ORRERY_BACKTRACE_HEADER}\"\n")
 
 set(ORRERY_ALLOCATOR "")

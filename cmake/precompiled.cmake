@@ -33,6 +33,7 @@ set(ORRERY_test_OPTIONS ${unoptimized} -DDOCTEST_CONFIG_SUPER_FAST_ASSERTS)
 if(CMAKE_CXX_COMPILER_ID MATCHES Clang)
   # Tests wait in a loop until another fiber sets a variable, which Clang takes for an endless loop.
   list(APPEND ORRERY_test_OPTIONS -Wno-for-loop-analysis)
+  list(APPEND ORRERY_test_OPTIONS -Wno-cpp)  # Under Clang, doctest includes <ciso646>, which libstdc++ warns of.
 endif()
 
 set(ORRERY_quick_OPTIONS ${ORRERY_packaged_OPTIONS})
@@ -51,7 +52,7 @@ endif()
 
 if(ORRERY_PCH)
   if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-    # GCC 12 sees overruns in std::string that are none; from a precompiled header it does not keep them to itself.
+    # GCC sees overruns in std::string that are none; from a precompiled header it does not keep them to itself.
     add_compile_options(-Wno-array-bounds -Wno-restrict -Wno-stringop-overflow -Wno-stringop-overread)
   elseif(CMAKE_CXX_COMPILER_ID MATCHES Clang)
     add_compile_options("SHELL:-Xclang -fno-pch-timestamp")  # Else every build folder has another one for the cache.

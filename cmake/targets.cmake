@@ -151,7 +151,6 @@ endfunction()
 # An installed shared library, Orrery::`export_name`, of the PACKAGED `library`. It shows only the symbols in the file
 # package.symbols beside the caller.
 function(orrery_shared_library name library output_name export_name soversion)
-  include(GNUInstallDirs)
   add_library(${name} SHARED $<TARGET_OBJECTS:${library}>)
   target_link_libraries(${name} PRIVATE ${library})
   set(symbols ${CMAKE_CURRENT_LIST_DIR}/package.symbols)
@@ -160,6 +159,7 @@ function(orrery_shared_library name library output_name export_name soversion)
     OUTPUT_NAME ${output_name} EXPORT_NAME ${export_name} LINK_DEPENDS ${symbols} LINKER_LANGUAGE CXX
     VERSION ${PROJECT_VERSION} SOVERSION ${soversion} ORRERY_MADE_OF ${library})
   target_compile_features(${name} INTERFACE cxx_std_20)
+  orrery_use_installed_runtime(${name} ${CMAKE_INSTALL_LIBDIR})
   install(TARGETS ${name} EXPORT Orrery
     LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT package NAMELINK_COMPONENT package
     INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})

@@ -93,5 +93,6 @@ target_link_options(orrery-sim PRIVATE -Wl,--dynamic-list=${CMAKE_CURRENT_SOURCE
 set_property(TARGET orrery-sim APPEND PROPERTY LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/module/exported.symbols)
 set_source_files_properties(commands/sim_main.cc
   PROPERTIES COMPILE_DEFINITIONS ORRERY_SCENARIO_FOLDER="${CMAKE_SOURCE_DIR}/workloads/scenarios")
+orrery_use_installed_runtime(orrery-sim bin)
 install(TARGETS orrery-sim RUNTIME DESTINATION bin)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/workloads/scenarios DESTINATION share/orrery)  # Where commands/sim_main.cc looks.

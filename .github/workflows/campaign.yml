@@ -34,6 +34,9 @@ jobs:
       run: ${{ steps.budget.outputs.run }}  # "Re-run failed jobs" keeps this name, and "Re-run all jobs" makes a new one.
     steps:
       - uses: actions/checkout@v7
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
       - id: budget
         run: ./ci/budget "$MINUTES" | tee -a "$GITHUB_STEP_SUMMARY"
         shell: bash  # With pipefail.
@@ -86,6 +89,7 @@ jobs:
         with:
           name: input-debian${{ matrix.debian }}
           path: build/campaign/input
+      - uses: ./.github/actions/toolchain
       - run: ./ci/campaign shard "$SHARD" --run "$RUN" --minutes "$MINUTES"
         timeout-minutes: 150  # Less than the job's, so that the finished seeds are uploaded.
         env:
@@ -129,6 +133,7 @@ jobs:
           pattern: shard-${{ needs.plan.outputs.run }}-debian${{ matrix.debian }}-*
           path: build/campaign/shards
           merge-multiple: true
+      - uses: ./.github/actions/toolchain
       - run: ./ci/campaign merge ${NEW_HISTORY:+"$NEW_HISTORY"} ${PUSH:+"$PUSH"}
         env:
           PUSH: ${{ github.ref == format('refs/heads/{0}', github.event.repository.default_branch) && '--push' || '' }}
@@ -151,6 +156,9 @@ jobs:
       issues: write
     steps:
       - uses: actions/checkout@v7
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
       - run: ./ci/issues
         env:
           GH_TOKEN: ${{ github.token }}

@@ -19,7 +19,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          # The sources follow the versions of clang-format, clang-tidy and mypy that Debian 12 has.
+          # The sources follow the version of clang-format that Debian 12 has.
           - {debian: 12, name: run, command: ./.ci/run, toolchains: "true"}
           - {debian: 13, name: run, command: ./ci/test, toolchains: "false"}
           - {debian: 12, name: full, command: ./ci/test --full, toolchains: "true"}
@@ -31,7 +31,7 @@ jobs:
     timeout-minutes: 170
     steps:
       # zstd comes first because a cache is only restored with the compressor that saved it.
-      - run: apt-get update -q && apt-get install -y -q --no-install-recommends bzip2 ca-certificates git sudo zstd
+      - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git sudo zstd
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0  # ci/lint tells added files from older ones by the history, and ci/upgrade builds releases.

@@ -25,6 +25,9 @@ jobs:
       jobs: ${{ steps.budget.outputs.jobs }}
     steps:
       - uses: actions/checkout@v7
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
       - id: budget
         run: ./ci/budget "$MINUTES" | tee -a "$GITHUB_STEP_SUMMARY"
         shell: bash  # With pipefail.
@@ -49,7 +52,7 @@ jobs:
       JOB: nightly-${{ matrix.name }}-debian${{ matrix.debian }}
     steps:
       # zstd comes first because a cache is only restored with the compressor that saved it.
-      - run: apt-get update -q && apt-get install -y -q --no-install-recommends bzip2 ca-certificates git sudo zstd
+      - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git sudo zstd
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0  # ci/lint tells added files from older ones by the history, and ci/upgrade builds releases.
@@ -63,9 +66,19 @@ jobs:
         with:
           cache: ${{ env.JOB }}
           compiler-cache: full-debian${{ matrix.debian }}  # There is no room for one of each job.
-      - name: toolchains of the Rust and Java clients
+      - if: contains(matrix.stages, 'clients')
+        uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
+      - name: Rust and Maven for the clients
         if: contains(matrix.stages, 'clients')
-        run: .github/as-user ./ci/deps clients
+        shell: bash
+        run: |
+          apt-get install -y -q --no-install-recommends curl
+          curl -fsS https://sh.rustup.rs | .github/as-user sh -s -- -y --profile minimal --default-toolchain 1.100
+          curl -fsS https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/3.10.3/apache-maven-3.10.3-bin.tar.gz | tar -xzC /opt
+          printf '%s\n' /home/dev/.cargo/bin /opt/apache-maven-3.10.3/bin >> "$GITHUB_PATH"
       - name: ci/nightly
         run: .github/as-user ./ci/nightly "$MINUTES" --only "$STAGES"
         timeout-minutes: 340  # Less than the job's, so that the caches and the report are saved.

@@ -25,7 +25,7 @@ jobs:
       options: --init  # Reaps the processes that tests kill.
     timeout-minutes: 120
     steps:
-      - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git python3 sudo zstd
+      - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates git sudo zstd
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0
@@ -65,7 +65,10 @@ jobs:
         with:
           path: build/dist
           merge-multiple: true
-      - run: sudo --preserve-env=PATH ./ci/release image "$TAG" --registry "$REGISTRY" && sudo chown -R "$USER" .
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
+      - run: sudo env "PATH=$PATH" ./ci/release image "$TAG" --registry "$REGISTRY" && sudo chown -R "$USER" .
       - run: ./ci/release chart "$TAG" --registry "$REGISTRY"
       - run: ./ci/release checksums "$TAG"
       - name: ci/release publish

@@ -45,6 +45,18 @@ class Packages(unittest.TestCase):
         self.assertEqual((done.exit_code, self.installed()), (1, set()))
         self.assertRegex(done.errors, r"run `/.*/ci/deps test` as root")
 
+    def test_a_compiler_on_the_path_counts_and_one_that_is_too_old_is_named(self):
+        (self.project.programs / "dpkg").unlink()
+        self.project.stand_in("apt-cache", APT_CACHE.replace("99", '{12 if name == "g++" else 99}'))
+        self.project.stand_in("g++", "print('g++ (Debian 12.2.0-14) 12.2.0')")
+        done = self.project.run("deps")
+        self.assertEqual((done.exit_code, self.installed()), (1, set()))
+        self.assertIn("does not offer g++ >= 16", done.errors)
+        self.project.stand_in("g++", "print('x86_64-linux-gnu-g++ (Another gcc 16.2.0-7) 16.2.0')")
+        done = self.project.run("deps")
+        self.assertEqual(done.exit_code, 0, done.errors)
+        self.assertEqual(self.installed() & {"g++", "mold"}, {"mold"})
+
     def test_a_night_names_its_build_first_and_installs_what_its_stages_need(self):
         for only, servers in (("campaign", set()), ("campaign,clients", {"prometheus-redis-exporter", "redis-server"})):
             done = self.project.run("nightly", 1, "--only", only)

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.20)
+cmake_minimum_required(VERSION 4.4)
 project(tickets_simulation LANGUAGES CXX)
 
 find_package(Orrery 0.4 REQUIRED)

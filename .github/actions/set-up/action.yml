@@ -1,5 +1,5 @@
 name: set up
-description: In a Debian container, after the checkout, makes the user of .github/as-user and restores its caches.
+description: In a Debian container, after the checkout, installs the toolchain, makes the user of .github/as-user and restores its caches.
 
 inputs:
   cache:
@@ -9,7 +9,7 @@ inputs:
     description: Name of the compiler's cache, which takes up to 1 GB. Only the jobs of ci.yml save one.
     required: true
   toolchains:
-    description: Whether to install Go, Node.js and micromamba, which the tests with outside clients and servers need.
+    description: Whether to install Go and Node.js, which the tests with outside clients and servers need.
     default: "true"
 
 runs:
@@ -23,15 +23,8 @@ runs:
     - if: inputs.toolchains == 'true'
       uses: actions/setup-node@v7
       with:
-        node-version: 20
-    - if: inputs.toolchains == 'true'
-      uses: mamba-org/setup-micromamba@v3
-      with:
-        init-shell: none
-        generate-run-shell: false
-    - if: inputs.toolchains == 'true'
-      shell: bash
-      run: install "$(command -v micromamba)" /usr/local/bin/
+        node-version: 26
+    - uses: ./.github/actions/toolchain
     - shell: bash
       run: |
         useradd --create-home dev

@@ -18,6 +18,14 @@ def from_release_build(package: pathlib.Path) -> None:
         next(pathlib.Path(scratch).glob("*.deb")).rename(package)
 
 
+def copy_runtime(program: pathlib.Path, folder: pathlib.Path) -> None:
+    """Copies the C++ runtime that the program loads here, unless it is the distribution's. See cmake/cxx_runtime.cmake."""
+    folder.mkdir(parents=True)
+    for name, path in re.findall(r"(libstdc\+\+\S+|libgcc_s\S+) => (\S+)", must(["ldd", program], "ldd")):
+        if not path.startswith(("/lib", "/usr/lib")):
+            shutil.copy(path, folder / name)
+
+
 def from_programs(programs: pathlib.Path, package: pathlib.Path) -> None:
     """A package with the real one's scripts and dependencies, but only the two programs and the scenarios."""
     if missing := [name for name in PROGRAMS if not (programs / name).is_file()]:
@@ -29,6 +37,7 @@ def from_programs(programs: pathlib.Path, package: pathlib.Path) -> None:
         installed = [root / "usr" / "bin" / name for name in PROGRAMS]
         for program in installed:
             must(["strip", "--strip-debug", "-o", program, programs / program.name], f"copying {program.name}")
+        copy_runtime(programs / PROGRAMS[0], root / "usr" / "lib" / "orrery")
         shutil.copytree(ROOT / "workloads" / "scenarios", root / "usr" / "share" / "orrery" / "scenarios")
         for script in ("postinst", "prerm", "postrm"):
             pathlib.Path(shutil.copy(ROOT / "deploy" / "debian" / script, root / "DEBIAN")).chmod(0o755)

@@ -34,7 +34,8 @@ FINDING = re.compile(r"^(?P<path>.+?):(?P<line>\d+):(?P<column>\d+): (?P<level>w
                      re.MULTILINE)
 INCLUDE = re.compile(r'^\s*#\s*include\s*["<]([^">]+)[">]', re.MULTILINE)
 INCLUDE_FOLDERS = [".", "build/tidy/gen", "build/tidy/gen/zones", "build/tidy/embedded/include"]
-FLAGS = ["-xc++", "-std=c++20", "-w", "-ferror-limit=0", *(f"-I{folder}" for folder in INCLUDE_FOLDERS)]
+FLAGS = ["-xc++", "-std=c++23", "-w", "-ferror-limit=0", *(f"-I{folder}" for folder in INCLUDE_FOLDERS)]
+PROGRAM = "clang-tidy-22"
 PARSER_OPTIONS = ("-D", "-I", "-fno-access-control")
 BATCH_LINES_MAX = 16000
 ENTRY_POINTS = frozenset({"main", "LLVMFuzzerTestOneInput"})
@@ -95,15 +96,17 @@ class Checker:
         self.options = options
         self.analyzed = set(analyzed)
         self.not_begun: list[str] = []  # Sources for which findings() had no time.
-        self.setup = [must(["clang-tidy", "--version"], "clang-tidy").partition("Host CPU")[0],
+        self.setup = [must([PROGRAM, "--version"], "clang-tidy").partition("Host CPU")[0],
                       (ROOT / ".clang-tidy").read_text(), pathlib.Path(__file__).read_text()]
+        libgcc = must(["g++", "-print-libgcc-file-name"], "asking g++ for its folder").strip()
+        self.library = f"--gcc-install-dir={os.path.dirname(os.path.normpath(libgcc))}"  # As in cmake/clang.cmake.
         self.includes = Includes()
         self.inputs = {path: self.includes.closure(path) for path in sorted(self.files) if path.endswith(".cc")}
         # A header is checked through the sources that include it, or else on its own.
         self.inputs |= {path: self.includes.closure(path) for path in sorted(self.files.difference(*self.inputs.values()))}
 
     def flags(self, paths: Iterable[str]) -> list[str]:
-        return FLAGS + sorted({word for path in paths for word in self.options.get(path, [])})
+        return [*FLAGS, self.library] + sorted({word for path in paths for word in self.options.get(path, [])})
 
     def marker(self, path: str, analyzed: bool) -> pathlib.Path:
         """Exists if these inputs were found clean."""
@@ -114,7 +117,7 @@ class Checker:
         return CACHE / digest.hexdigest()
 
     def run(self, main: str, paths: list[str], analyzed: bool) -> set[Finding]:
-        done = capture(["clang-tidy", "--quiet", f"--config-file={ROOT / '.clang-tidy'}",
+        done = capture([PROGRAM, "--quiet", f"--config-file={ROOT / '.clang-tidy'}",
                         *([] if analyzed else ["--checks=-clang-analyzer-*"]), main, "--", *self.flags(paths)], 1800)
         found = set()
         for match in FINDING.finditer(done.output):

@@ -11,7 +11,7 @@ from campaigns.failures import system
 from common import ROOT
 from stand_ins import Project
 
-BUILD_FILE = r"""cmake_minimum_required(VERSION 3.25)
+BUILD_FILE = r"""cmake_minimum_required(VERSION 4.4)
 project(stand_in LANGUAGES NONE)
 execute_process(COMMAND git -C ${CMAKE_SOURCE_DIR} rev-parse --short=12 HEAD OUTPUT_VARIABLE id OUTPUT_STRIP_TRAILING_WHITESPACE)
 file(GENERATE OUTPUT orrery-sim CONTENT "#!/bin/sh\necho \"${CMAKE_BUILD_TYPE} (commit ${id}, in $PWD) $*\"\nexit 10\n"
