@@ -71,8 +71,8 @@ def measure(out, full):
     excludes = [word for pattern in LEFT_OUT for word in ("--exclude", pattern)]
     # Our sources have paths from the root, so --relative-only spares gcov the system's headers.
     done = capture([pinned.program("gcovr"), "--root", ROOT, "--gcov-executable", "gcov --relative-only", *filters, *excludes,
-                    "--exclude-unreachable-branches", "--gcov-ignore-parse-errors", "-j", CPUS, "--json-summary", out,
-                    "--json", full, BUILD / "coverage"], timeout=1800)
+                    "--merge-lines", "--exclude-unreachable-branches", "--gcov-ignore-parse-errors", "-j", CPUS,
+                    "--json-summary", out, "--json", full, BUILD / "coverage"], timeout=1800)
     # gcovr only warns when it drops an object whose sources it cannot find.
     if done.exit_code != 0 or "could not infer a working directory" in done.errors:
         raise Failure(f"gcovr: exit {done.exit_code}: {done.errors.strip()[-1000:]}")

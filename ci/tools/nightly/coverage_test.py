@@ -51,6 +51,11 @@ class Branches(unittest.TestCase):
     def test_a_call_that_may_throw_is_no_branch(self):
         self.assertEqual(self.decisions("if (F() && b) return;", 5, None, 3, 2, 3, 0), [(1, 3, 4)])
 
+    def test_the_instances_of_a_template_count_as_one(self):
+        entry = {"lines": [{"line_number": 1, "branches": [{"count": count, "throw": False} for count in counts]}
+                           for counts in ([1, 0], [0, 2], [])]}
+        self.assertEqual([(one.taken, one.outcomes) for one in branch_coverage.decisions(entry, "if (a) F();")], [(2, 2)])
+
     def test_only_conditions_count_and_not_those_that_propagate_errors(self):
         source = ("Text a = F(b);  // if (x)\nORRERY_RETURN_IF_ERROR(F(a || b));\nif (!read.ok()) return read.status();\n"
                   "return a ||\n  b;\nif (!read.ok()) Retry();")
