@@ -88,7 +88,8 @@ def run_project(project: str, runs: list[Run]) -> list[str | None]:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser = argparse.ArgumentParser(prog="ci/tools/run.py suite.smoke", description=__doc__,
+                                     formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("scripts", nargs="*", help="names in ci/ (default: all)")
     parser.add_argument("--project", choices=PROJECTS, help="only the runs in this project")
     arguments = parser.parse_args()
