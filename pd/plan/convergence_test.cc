@@ -89,8 +89,7 @@ std::string Describe(const ModelCluster& cluster, const RegionReport& region) {
 
 void CheckReplicas(const ModelCluster& cluster, size_t hosts) {
   for (const auto& [id, region] : cluster.regions()) {
-    const auto& described = region;  // Clang 14 captures no structured binding.
-    INFO(Describe(cluster, described));
+    INFO(Describe(cluster, region));
     std::set<std::string> on;
     CHECK(region.region.members.size() == cluster.state().cluster().replicas);
     for (const RegionMember& member : region.region.members) {

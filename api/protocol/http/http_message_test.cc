@@ -45,8 +45,7 @@ TEST_CASE("HttpReader: what has no end is refused, not collected") {
                                     {"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\nfff\r\n", "TOO_LARGE"},
                                     {"POST / HTTP/1.1\r\nContent-Length: 11\r\n\r\n", "TOO_LARGE"}}) {
     HttpReader reader(limits);
-    const std::string request = begin;  // Clang 14 lets no message capture a structured binding.
-    CHECK_MESSAGE(Read(reader, request + endless) == code, request);
+    CHECK_MESSAGE(Read(reader, begin + endless) == code, begin);
     CHECK(reader.held() <= limits.header_bytes_max + limits.body_bytes_max + 1);
   }
 }
