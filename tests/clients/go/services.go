@@ -63,7 +63,7 @@ func resourceControl(ctx context.Context, c *txnkv.Client) error {
 		t.SetResourceGroupName(group)
 		return errors.Join(t.Set(tk("resources", 0), make([]byte, 100000)), t.Commit(ctx))
 	}
-	for i := 0; i < 50; i++ {
+	for range 50 {
 		if err := commitIn("default"); err != nil {
 			return err
 		}

@@ -1,7 +1,7 @@
 module orrery/rueidis
 
-go 1.24
+go 1.27
 
-require github.com/redis/rueidis v1.0.69
+require github.com/redis/rueidis v1.0.80
 
-require golang.org/x/sys v0.31.0 // indirect
+require golang.org/x/sys v0.51.0 // indirect
