@@ -4,7 +4,6 @@
 //!
 //! Prints `ok NAME` or `FAIL NAME: why` for each check, then the totals.
 
-use std::future::Future;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use tikv_client_03::{Error, Key, KvPair, RawClient, Transaction, TransactionClient, TransactionOptions, Value};
