@@ -28,6 +28,8 @@ from harness import make_certificates  # noqa: E402
 PREPARE_SECONDS = 600
 RUN_SECONDS = 300
 SKIPPED = 77  # SKIP_RETURN_CODE in CMakeLists.txt.
+# tikv-client 0.0.4 has no build for Python 3.14 or 3.15, and it expects asyncio to create an event loop unasked, which they do not.
+TIKV_PYTHON = "python3.11"
 
 
 def skip(why):
@@ -70,7 +72,7 @@ def idle_go_program(folder):
 def python_program(folder):
     python = folder / "python" / "bin" / "python"
     if not python.exists():
-        prepare([sys.executable, "-m", "venv", folder / "python"], "no environment for Python's packages")
+        prepare([TIKV_PYTHON, "-m", "venv", folder / "python"], f"no {TIKV_PYTHON} environment, which tikv-client needs")
     prepare([python, "-m", "pip", "install", "-q", "-r", HERE / "python" / "requirements.txt"], "no Python packages")
     return [python, HERE / "python" / "accept.py"], [("raw", ["-k", "raw"]), ("transactional", ["-k", "txn"])]
 
@@ -89,7 +91,8 @@ def java_program(folder):
         skip("there is no Java or no Maven here")
     made = folder / "java"
     maven = ["mvn", "-q", "-B", "-f", HERE / "java" / "pom.xml", f"-Dfolder={made}"]
-    prepare([*maven, "dependency:copy-dependencies", f"-DoutputDirectory={made}/lib"], "no Java packages")
+    prepare([*maven, "validate", "dependency:copy-dependencies", f"-DoutputDirectory={made}/lib"],
+            "no Java packages, or too old a Java or Maven")
     compile_program([*maven, "package"], "Java")
     return ["java", "-cp", f"{made}/accept-java-1.jar:{made}/lib/*", "Accept"], [("raw", ["raw"]), ("transactional", ["txn"])]
 
