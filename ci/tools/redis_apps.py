@@ -8,13 +8,14 @@ import shutil
 import subprocess
 import sys
 import threading
+from typing import Self
 
 from common import ROOT, Failure, capture, must, start, stop
 
 APPS = ROOT / "tests" / "clients" / "redis_apps"
 JOB_PROGRAMS = {"BullMQ": "jobs_bullmq.js", "Celery": "jobs_celery.py"}
 DEBIAN_PROGRAMS = {"check_sidekiq.rb": "sidekiq", "check_exporter.py": "prometheus-redis-exporter"}
-NODE_VERSION = 20
+NODE_VERSION = 26
 INSTALL_SECONDS = 600
 STALL_SECONDS = 120
 
@@ -43,7 +44,7 @@ class Libraries:
         venv = self._folder / "venv"
         lists = ["requirements.txt", "requirements-alone.txt"]
         pip: list[object] = [venv / "bin" / "python", "-m", "pip", "install", "-q"]
-        self._install("python", lists, [[sys.executable, "-m", "venv", venv], [*pip, "-r", lists[0]],
+        self._install("python", lists, [[sys.executable, "-m", "venv", "--clear", venv], [*pip, "-r", lists[0]],
                                         [*pip, "--no-deps", "-r", lists[1]]])
         return venv / "bin" / "python"
 
@@ -96,7 +97,7 @@ class JobProgram:
                                   env=libraries.environment)
         threading.Thread(target=self._read, daemon=True).start()
 
-    def __enter__(self) -> "JobProgram":
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
