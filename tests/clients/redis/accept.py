@@ -9,6 +9,8 @@ import threading
 import time
 
 import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
 
 CHECKS = []
 PATIENCE = 30
@@ -29,7 +31,9 @@ class Cluster:
         self.clients = []
         for address in addresses:
             host, port = address.rsplit(":", 1)
-            self.clients.append(redis.Redis(host, int(port), decode_responses=True, socket_timeout=15))
+            # By default the library sends a command again after a lost connection, even one that must not run twice.
+            self.clients.append(redis.Redis(host, int(port), decode_responses=True, socket_timeout=15,
+                                            retry=Retry(NoBackoff(), 0)))
 
     def insist(self, ask):
         """Asks one store after the other until one answers. Only for what may be done twice."""
