@@ -1,17 +1,16 @@
 module orrery.test/ycsb
 
-go 1.21
+go 1.27
 
 require (
-	github.com/magiconair/properties v1.8.0
+	github.com/magiconair/properties v1.19.0
 	github.com/pingcap/go-ycsb v1.0.3
-	github.com/pingcap/log v0.0.0-20211215031037-e024ba4eb0ee
-	go.uber.org/zap v1.20.0
+	github.com/pingcap/log v1.1.0
+	go.uber.org/zap v1.28.0
 )
 
 require (
 	github.com/HdrHistogram/hdrhistogram-go v1.1.2 // indirect
-	github.com/benbjohnson/clock v1.1.0 // indirect
 	github.com/beorn7/perks v1.0.1 // indirect
 	github.com/cespare/xxhash/v2 v2.2.0 // indirect
 	github.com/coreos/go-semver v0.3.0 // indirect
@@ -44,7 +43,7 @@ require (
 	go.etcd.io/etcd/client/pkg/v3 v3.5.2 // indirect
 	go.etcd.io/etcd/client/v3 v3.5.2 // indirect
 	go.uber.org/atomic v1.9.0 // indirect
-	go.uber.org/multierr v1.7.0 // indirect
+	go.uber.org/multierr v1.10.0 // indirect
 	golang.org/x/net v0.27.0 // indirect
 	golang.org/x/sync v0.7.0 // indirect
 	golang.org/x/sys v0.22.0 // indirect
