@@ -3,8 +3,9 @@ import itertools
 import sys
 import time
 
-import redis
 from redis.cluster import ClusterNode
+
+import redis
 
 mode, addresses, key = sys.argv[1:]
 nodes = [(host, int(port)) for host, port in (address.split(":") for address in addresses.split(","))]

@@ -120,7 +120,7 @@ def nearly_equal(ours, theirs):
             return one == other or (b"." in one + other and math.isclose(float(one), float(other), rel_tol=1e-13))
         return False
 
-    return len(ours) == len(theirs) and all(map(close, itertools.chain(*ours), itertools.chain(*theirs)))
+    return len(ours) == len(theirs) and all(map(close, itertools.chain(*ours), itertools.chain(*theirs), strict=True))
 
 
 def verdict(ours, theirs):
