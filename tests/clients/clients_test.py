@@ -72,8 +72,10 @@ def idle_go_program(folder):
 def python_program(folder):
     python = folder / "python" / "bin" / "python"
     if not python.exists():
-        prepare([TIKV_PYTHON, "-m", "venv", folder / "python"], f"no {TIKV_PYTHON} environment, which tikv-client needs")
-    prepare([python, "-m", "pip", "install", "-q", "-r", HERE / "python" / "requirements.txt"], "no Python packages")
+        # Debian's interpreter cannot install pip without a further package, so this interpreter's pip fills the environment.
+        prepare([TIKV_PYTHON, "-m", "venv", "--without-pip", folder / "python"], f"no {TIKV_PYTHON}, which tikv-client needs")
+    prepare([sys.executable, "-m", "pip", "--python", python, "install", "-q", "-r", HERE / "python" / "requirements.txt"],
+            "no Python packages")
     return [python, HERE / "python" / "accept.py"], [("raw", ["-k", "raw"]), ("transactional", ["-k", "txn"])]
 
 
