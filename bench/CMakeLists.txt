@@ -26,6 +26,7 @@ add_custom_command(
 add_library(orrery_etcd_api STATIC ${generated}/etcd_kv.pb.cc)
 target_include_directories(orrery_etcd_api SYSTEM PUBLIC ${CMAKE_BINARY_DIR}/gen)
 target_compile_options(orrery_etcd_api PRIVATE -w)
+target_compile_options(orrery_etcd_api INTERFACE -Wno-cpp)  # Abseil includes <ciso646>, which libstdc++ warns of.
 target_link_libraries(orrery_etcd_api PUBLIC gRPC::grpc++ protobuf::libprotobuf)
 
 orrery_program(orrery_load SOURCES main.cc load.cc etcd_load.cc orrery_load.cc redis_load.cc rocks_load.cc

@@ -12,6 +12,7 @@ file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/doctest.cc CONTENT "#define DOCTEST_CO
 file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/doctest_main.cc
   CONTENT "#include <doctest/doctest.h>\nint main(int argc, char** argv) { return doctest::Context(argc, argv).run(); }\n")
 add_library(orrery_doctest STATIC ${CMAKE_BINARY_DIR}/doctest.cc ${CMAKE_BINARY_DIR}/doctest_main.cc)
+target_compile_options(orrery_doctest PRIVATE $<$<CXX_COMPILER_ID:Clang>:-Wno-cpp>)  # As in precompiled.cmake.
 
 # Some subfolders are layers of their own (tests/lint/lint.py), and have their own programs.
 function(orrery_test_program_name libraries out)

@@ -320,10 +320,11 @@ bool KeyReader::AcceptEntries(std::span<const Reply> replies, Page& page) {
     }
   }
   std::vector<Command> removals;
+  const Reply placeholder{.parts = std::vector<Reply>(2)};
   int64_t placeholders = 0;
   for (const auto& [id, fields] : entries) {
     const Command add = {"XADD", key_, TextOf(id)};
-    page.writes.push_back(WithParts(add, fields != nullptr ? *fields : Reply{.parts = {{}, {}}}));
+    page.writes.push_back(WithParts(add, fields != nullptr ? *fields : placeholder));
     if (fields != nullptr) {
       ++offset_;
     } else if (offset_ > 0) {
