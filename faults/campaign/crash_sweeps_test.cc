@@ -88,7 +88,7 @@ TEST_CASE("Sweeps: a procedure keeps its turn after three seeds without steps, b
 }
 
 TEST_CASE("Sweeps: a run that differs from its seed before its crash is nondeterminism") {
-  for (const std::string step : {"a:0", "a:2"}) {
+  for (const std::string& step : std::vector<std::string>{"a:0", "a:2"}) {
     SweepLab lab;
     lab.AddSeeds(1, {"a"});
     lab.AddSeeds(1000);

@@ -58,7 +58,7 @@ class DrawnPolicy {
 
   void Compare() {
     const UserDirectory directory(AccessSnapshotOf(state_).value());
-    for (const std::string name : {"ann", "bob"}) {
+    for (const char* const name : {"ann", "bob"}) {
       const accesspb::User* const user = directory.Find(name);
       ORRERY_ASSERT((user != nullptr) == users_.contains(name));
       for (int i = 0; user != nullptr && i < 6; ++i) CompareOnce(*directory.RightsOf(*user));

@@ -159,7 +159,7 @@ void TryRecovery(Trial& trial) {
     trial.Note(fmt::format("{} is made from region {} on store {}", ToString(piece.region), piece.source.value(),
                            piece.store().value()));
   }
-  for (const std::string key : {"b", "x"}) trial.Saw(CheckedFate(loss, plan, key));
+  for (const char* const key : {"b", "x"}) trial.Saw(CheckedFate(loss, plan, key));
   std::ranges::reverse(loss.surveys);
   ORRERY_ASSERT(MakePlan(loss.surveys, loss.options).value().new_cluster == plan.new_cluster);
 }

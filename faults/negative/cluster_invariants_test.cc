@@ -65,9 +65,7 @@ TEST_CASE_FIXTURE(FoundedCluster, "Cluster invariants: a sound store gives up it
 
 TEST_CASE_FIXTURE(FoundedCluster, "Cluster invariants: a snapshot is sent more than 1.1 times") {
   const auto after = [&](uint64_t sent_bytes) {
-    const_cast<ClusterOracle&>(cluster.oracle())
-        .ObserverOf(StoreId(1))
-        ->OnSnapshotDelivered(kFirstRegion, 1000, sent_bytes);
+    cluster.oracle().ObserverOf(StoreId(1))->OnSnapshotDelivered(kFirstRegion, 1000, sent_bytes);
     cluster.AfterEvent();
     return violation();
   };

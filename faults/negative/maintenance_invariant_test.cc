@@ -76,7 +76,7 @@ TEST_CASE("Stop permit: a permission that the true state does not allow is repor
       for (RegionMember& member : region.members) {
         if (member.life.store == StoreId(3)) member.life.incarnation = Incarnation(1);
       }
-      const_cast<ClusterOracle&>(cluster.oracle()).ObserverOf(StoreId(3))->OnRegion(region, PeerId(9));
+      cluster.oracle().ObserverOf(StoreId(3))->OnRegion(region, PeerId(9));
     }
     FaultEntry fault;
     fault.id = "maintenance#1";

@@ -32,6 +32,8 @@ FOLDER = BUILD / "tidy"
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "orrery" / "clang-tidy"
 FINDING = re.compile(r"^(?P<path>.+?):(?P<line>\d+):(?P<column>\d+): (?P<level>warning|error): (?P<words>.* \[[\w.,-]+\])$",
                      re.MULTILINE)
+# A field's `= {}` says that a designated initializer may leave it out. The check has no option to judge only constructors.
+OPTIONAL_FIELD = re.compile(r"^.* \[readability-redundant-member-init\]\n.*\{\};.*$", re.MULTILINE)
 INCLUDE = re.compile(r'^\s*#\s*include\s*["<]([^">]+)[">]', re.MULTILINE)
 INCLUDE_FOLDERS = [".", "build/tidy/gen", "build/tidy/gen/zones", "build/tidy/embedded/include"]
 FLAGS = ["-xc++", "-std=c++23", "-w", "-ferror-limit=0", *(f"-I{folder}" for folder in INCLUDE_FOLDERS)]
@@ -120,7 +122,7 @@ class Checker:
         done = capture([PROGRAM, "--quiet", f"--config-file={ROOT / '.clang-tidy'}",
                         *([] if analyzed else ["--checks=-clang-analyzer-*"]), main, "--", *self.flags(paths)], 1800)
         found = set()
-        for match in FINDING.finditer(done.output):
+        for match in FINDING.finditer(OPTIONAL_FIELD.sub("", done.output)):
             place = os.path.relpath(ROOT / match["path"], ROOT)
             if place in self.files or place == main or match["level"] == "error":
                 found.add(Finding(place, int(match["line"]), int(match["column"]), match["words"]))

@@ -121,6 +121,12 @@ class Tools(InFolder):
         self.write("a.h", "no C++\n")
         self.assertIn("clang-diagnostic-error", self.tidy(source))
 
+    def test_an_empty_initializer_is_redundant_only_in_a_constructor(self):
+        field = "struct A { A(); };\nstruct B {\n  A a = {};\n};\n"
+        self.assertEqual(self.tidy(self.write("a.cc", field)), "")
+        found = self.tidy(self.write("a.cc", field + "struct C {\n  C() : a() {}\n  A a;\n};\n"))
+        self.assertRegex(found, r"^\S*a\.cc:6:\d+: [^:]*readability-redundant-member-init\]$")
+
     def test_clean_sources_take_one_run_and_then_none(self):
         sources = self.programs(5)
         self.assertEqual((self.tidy(*sources), self.runs), ("", 1))
