@@ -246,7 +246,8 @@ def configure(preset, source=ROOT, options=()):
     folder = pathlib.Path(source, "build", preset)
     if preset == "release" and not (folder / "build.ninja").exists():
         say(f"beginning an optimized build in {os.path.relpath(folder, ROOT)}, which takes much longer than that of ci/demo")
-    if "set(CMAKE_CXX_STANDARD 20)" in pathlib.Path(source, "CMakeLists.txt").read_text() and preset == "release":
+    build_file = pathlib.Path(source, "CMakeLists.txt")
+    if preset == "release" and build_file.exists() and "set(CMAKE_CXX_STANDARD 20)" in build_file.read_text():
         # A commit from before C++23, such as a release, was written for the distribution's compiler.
         options = ("-DCMAKE_CXX_COMPILER=/usr/bin/g++", "-DCMAKE_C_COMPILER=/usr/bin/gcc", *options)
     must(["cmake", "--preset", preset, "--log-level=WARNING", *options], f"configuring {preset}", cwd=source)
