@@ -3,13 +3,17 @@
 
 include(GNUInstallDirs)
 
+separate_arguments(flags UNIX_COMMAND "${CMAKE_CXX_FLAGS}")
 foreach(name IN ITEMS libstdc++.so.6 libgcc_s.so.1)
-  separate_arguments(flags UNIX_COMMAND "${CMAKE_CXX_FLAGS}")
   execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${flags} -print-file-name=${name}
     OUTPUT_VARIABLE library OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
   file(REAL_PATH ${library} library)
   if(NOT library MATCHES "^(/usr)?/lib")
-    install(FILES ${library} DESTINATION lib/orrery RENAME ${name} COMPONENT package)
+    # Stripped, because cpack cannot split off the debug information of a library that has no build id.
+    set(copy ${CMAKE_BINARY_DIR}/cxx_runtime/${name})
+    file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/cxx_runtime)
+    execute_process(COMMAND ${CMAKE_STRIP} --strip-unneeded -o ${copy} ${library} COMMAND_ERROR_IS_FATAL ANY)
+    install(FILES ${copy} DESTINATION lib/orrery COMPONENT package)
   endif()
 endforeach()
 

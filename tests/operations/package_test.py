@@ -18,6 +18,8 @@ class Package(ClusterCase):
         for program in ("orrery", "orrery-sim"):
             sections = must(["readelf", "--sections", "--wide", prefix / "bin" / program], "readelf")
             self.assertEqual([name in sections for name in (".debug_info", ".symtab", ".gnu_debuglink")], [False, True, True])
+            runtime = re.search(r"libstdc\+\+\S+ => (\S+)", must(["ldd", prefix / "bin" / program], "ldd"))[1]
+            self.assertTrue(runtime.startswith((str(prefix), "/lib", "/usr/lib")), f"only this machine has {runtime}")
         (debug_package,) = (self.folder / "made").glob("orrery-dbgsym_*.ddeb")
         self.assertIn("usr/lib/debug/.build-id", must(["dpkg-deb", "--contents", debug_package], "dpkg-deb"))
         unit = "lib/systemd/system/orrery@.service"
