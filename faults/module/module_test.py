@@ -94,6 +94,7 @@ MISTAKEN = """#include <orrery/simulation.h>
 #include <iostream>
 #include <mutex>
 #include <thread>
+#include <unistd.h>
 using orrery::simulation::Step;
 int* volatile nowhere = nullptr;
 template <void (*Mistake)(Step&)> struct Calls : orrery::simulation::Workload {
