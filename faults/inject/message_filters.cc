@@ -42,7 +42,9 @@ sim::MessageFilter DropRegion(RegionId region) {
 
 sim::MessageFilter DropMethod(uint16_t method) {
   return [method](Channel channel, const Bytes& message) {
-    if (channel != Channel::kRpc) return true;
+    if (channel != Channel::kRpc ||
+        PeekRpcFrameKind(message).value_or(RpcFrameKind::kRequest) != RpcFrameKind::kRequest)
+      return true;
     const Result<RpcRequestFrame> request = DecodeRpcRequest(RpcFramesIn(message).front());  // A bundle has one method.
     return !request.ok() || request->method.number() != method;
   };

@@ -140,8 +140,14 @@ Result<std::vector<ByteView>> DecodeRpcBundle(ByteView payload) {
 
 std::vector<ByteView> RpcFramesIn(ByteView message) {
   std::optional<ByteView> payload;
-  if (const auto request = DecodeRpcRequest(message); request.ok() && IsRpcBundle(*request)) payload = request->payload;
-  if (const auto answer = DecodeRpcResponse(message); answer.ok() && IsRpcBundle(*answer)) payload = answer->payload;
+  const auto take_payload = [&payload](const auto& frame) {
+    if (frame.ok() && IsRpcBundle(*frame)) payload = frame->payload;
+  };
+  if (const Result<RpcFrameKind> kind = PeekRpcFrameKind(message); kind.ok() && *kind == RpcFrameKind::kRequest) {
+    take_payload(DecodeRpcRequest(message));
+  } else {
+    take_payload(DecodeRpcResponse(message));
+  }
   if (!payload || payload->empty()) return {message};
   return DecodeRpcBundle(*payload).value_or({message});
 }

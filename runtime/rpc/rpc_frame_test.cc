@@ -4,6 +4,7 @@
 
 #include "runtime/base/hex.h"
 #include "runtime/base/random.h"
+#include "runtime/base/work_observer.h"
 
 namespace orrery {
 namespace {
@@ -98,6 +99,25 @@ TEST_CASE("Rpc frames: damaged bytes never crash a decoder, and what it accepts 
     }
   }
   CHECK(accepted > 1000);
+}
+
+TEST_CASE("Rpc frames: looking into a valid message makes no error, which explain would show as the caller's") {
+  struct ErrorCounter final : WorkObserver {
+    void OnSpawn(const Fiber&) override {}
+    void OnRun(const Fiber*) override {}
+    void OnNotify(const Fiber&) override {}
+    void OnWaited(const Fiber&) override {}
+    void OnError(const Status&) override { ++errors; }
+    void OnCall(CallStep, uint64_t, uint64_t) override {}
+    int errors = 0;
+  } counter;
+  const Bytes request = EncodeRpcRequest({.id = {1, 2}, .method = RpcMethod(3)});
+  const Bytes response = EncodeRpcResponse({.id = {1, 2}});
+  for (const auto& [kind, frame] : {std::pair(RpcFrameKind::kRequest, request), {RpcFrameKind::kResponse, response}}) {
+    CHECK(RpcFramesIn(frame).size() == 1);
+    CHECK(RpcFramesIn(EncodeRpcBundle(kind, 1, std::vector{frame, frame})).size() == 2);
+  }
+  CHECK(counter.errors == 0);
 }
 
 }  // namespace
