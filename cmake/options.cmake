@@ -66,7 +66,7 @@ if(ORRERY_CCACHE)
   set(CMAKE_C_COMPILER_LAUNCHER ${launcher})
   set(CMAKE_CXX_COMPILER_LAUNCHER ${launcher})
 endif()
-add_link_options(LINKER:--build-id)  # The package of debug information needs it, and not every compiler asks for one.
+add_link_options(-Wl,--build-id)  # The package of debug information needs it, and not every compiler asks for one.
 find_program(ORRERY_MOLD mold)
 if(ORRERY_MOLD)
   add_link_options(-fuse-ld=mold)
