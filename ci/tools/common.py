@@ -242,6 +242,12 @@ def show(command, what, **options):
 
 # --- Building ---------------------------------------------------------------------------------------------------------
 
+def gcc_library_option() -> str:
+    """The option that gives Clang's tools the C++ library of g++, as cmake/clang.cmake does."""
+    archive = must(["g++", "-print-libgcc-file-name"], "asking g++ for its folder").strip()
+    return f"--gcc-install-dir={os.path.dirname(os.path.normpath(archive))}"
+
+
 def configure(preset, source=ROOT, options=()):
     folder = pathlib.Path(source, "build", preset)
     if preset == "release" and not (folder / "build.ninja").exists():

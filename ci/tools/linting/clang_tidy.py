@@ -22,7 +22,7 @@ import tempfile
 import time
 from collections.abc import Collection, Iterable
 
-from common import BUILD, ROOT, Failure, capture, must
+from common import BUILD, ROOT, Failure, capture, gcc_library_option, must
 from rotation import rotated
 
 sys.path.append(str(ROOT / "cmake"))
@@ -100,8 +100,7 @@ class Checker:
         self.not_begun: list[str] = []  # Sources for which findings() had no time.
         self.setup = [must([PROGRAM, "--version"], "clang-tidy").partition("Host CPU")[0],
                       (ROOT / ".clang-tidy").read_text(), pathlib.Path(__file__).read_text()]
-        libgcc = must(["g++", "-print-libgcc-file-name"], "asking g++ for its folder").strip()
-        self.library = f"--gcc-install-dir={os.path.dirname(os.path.normpath(libgcc))}"  # As in cmake/clang.cmake.
+        self.library = gcc_library_option()
         self.includes = Includes()
         self.inputs = {path: self.includes.closure(path) for path in sorted(self.files) if path.endswith(".cc")}
         # A header is checked through the sources that include it, or else on its own.

@@ -2,10 +2,9 @@
 
 import importlib.machinery
 import importlib.util
-import os
 import sys
 
-from common import Failure, must
+from common import Failure, gcc_library_option, must
 
 COMPILER = "clang++-22"
 DEBIAN_PACKAGES = "/usr/lib/python3/dist-packages"
@@ -27,7 +26,5 @@ from clang import cindex as cindex  # type: ignore[import-not-found]  # noqa: E4
 
 
 def options() -> list[str]:
-    """The C++ library is that of g++, as in cmake/clang.cmake."""
     resources = must([COMPILER, "-print-resource-dir"], "asking Clang for its own headers").strip()
-    archive = must(["g++", "-print-libgcc-file-name"], "asking g++ for its folder").strip()
-    return ["-std=c++23", f"-resource-dir={resources}", f"--gcc-install-dir={os.path.normpath(os.path.dirname(archive))}"]
+    return ["-std=c++23", f"-resource-dir={resources}", gcc_library_option()]
