@@ -17,7 +17,7 @@ from common import Failure, must
 PINS: dict[str, dict[str, list[str]]] = tomllib.loads(pathlib.Path(__file__).with_suffix(".toml").read_text())
 # It is not below orrery/, which the workflows save anew for every commit.
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "orrery-tools"
-INSTALL_SECONDS = 600
+INSTALL_SECONDS = 1200
 
 
 def python(entry: str) -> pathlib.Path:
@@ -33,6 +33,23 @@ def program(entry: str) -> pathlib.Path:
     _install_once(folder, [["npm", "install", "--prefix", folder, "--ignore-scripts", "--no-audit", "--no-fund",
                             *PINS["npm"][entry]]])
     return folder / "node_modules" / ".bin" / entry
+
+
+def from_conda_forge(entry: str) -> pathlib.Path | None:
+    """The program after which the entry is named, in a folder with the entry's others. None if that would need micromamba, which
+    is missing."""
+    folder = _folder_of(entry, PINS["conda-forge"][entry])
+    if not (folder / "complete").exists() and not shutil.which("micromamba"):
+        return None
+    _install_once(folder, [["micromamba", "create", "--yes", "--quiet", "--prefix", folder / "prefix", "--override-channels",
+                            "--channel", "conda-forge", *PINS["conda-forge"][entry]]])
+    return folder / "prefix" / "bin" / entry
+
+
+def find(entry: str) -> pathlib.Path | None:
+    """The program of that name on the PATH, or else the result of from_conda_forge."""
+    found = shutil.which(entry)
+    return pathlib.Path(found) if found else from_conda_forge(entry)
 
 
 def _environment(entry: str) -> pathlib.Path:

@@ -50,6 +50,19 @@ class Installing(unittest.TestCase):
         self.publish(1)
         self.assertEqual(self.version(), 1)
 
+    def test_conda_forge_is_asked_once_and_only_for_a_program_that_is_not_on_the_path(self):
+        self.enterContext(mock.patch.dict(os.environ, PATH=str(self.folder)))
+        self.assertIsNone(pinned.find("helm"))
+        micromamba, calls = self.folder / "micromamba", self.folder / "calls"
+        micromamba.write_text(f'#!/bin/sh\necho "$@" >>{calls}\n')
+        micromamba.chmod(0o755)
+        installed = pinned.find("helm")
+        self.assertEqual(pinned.find("helm"), installed)
+        self.assertRegex(calls.read_text(), rf"\Acreate .* --prefix {installed.parents[1]} .* kubernetes-helm==[\d.]+\n\Z")
+        micromamba.rename(self.folder / "helm")
+        self.assertEqual(pinned.find("helm"), self.folder / "helm")
+        self.assertEqual(pinned.from_conda_forge("helm"), installed)
+
 
 class Project(unittest.TestCase):
     def test_every_package_has_an_exact_version(self):

@@ -22,9 +22,9 @@ import time
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent / "bad_input"))  # Last: it has a redis_test.py too.
 sys.path.append(str(HERE.parents[1] / "ci" / "tools"))
+import pinned  # noqa: E402
 from clusters import DevCluster, cluster_file, store_tables  # noqa: E402
 from harness import make_certificates  # noqa: E402
-from kubernetes.tools import from_conda_forge  # noqa: E402
 
 PREPARE_SECONDS = 600
 RUN_SECONDS = 300
@@ -70,17 +70,12 @@ def idle_go_program(folder):
     return program, [("transactional", ["-timeout", "120s", "-run", "^idle_"])]
 
 
-def tikv_python():
-    """Where the system lacks that version, conda-forge supplies it."""
-    prefix = None if shutil.which(TIKV_PYTHON) else from_conda_forge([TIKV_PYTHON.replace("python", "python=")])
-    return prefix / "bin" / TIKV_PYTHON if prefix else TIKV_PYTHON
-
-
 def python_program(folder):
     python = folder / "python" / "bin" / "python"
     if not python.exists():
         # Debian's interpreter cannot install pip without a further package, so this interpreter's pip fills the environment.
-        prepare([tikv_python(), "-m", "venv", "--without-pip", folder / "python"], f"no {TIKV_PYTHON}, which tikv-client needs")
+        prepare([pinned.find(TIKV_PYTHON) or TIKV_PYTHON, "-m", "venv", "--without-pip", folder / "python"],
+                f"no {TIKV_PYTHON}, which tikv-client needs")
     prepare([sys.executable, "-m", "pip", "--python", python, "install", "-q", "-r", HERE / "python" / "requirements.txt"],
             "no Python packages")
     return [python, HERE / "python" / "accept.py"], [("raw", ["-k", "raw"]), ("transactional", ["-k", "txn"])]

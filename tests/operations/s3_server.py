@@ -6,46 +6,31 @@
 """
 
 import contextlib
-import fcntl
 import hashlib
 import http.client
 import json
 import os
 import pathlib
 import secrets
-import shutil
 import signal
 import subprocess
 import sys
 import tempfile
 import time
 
-from common import BUILD, Failure, free_ports, must, say, start, stop, wait_for
+import pinned
+from common import Failure, free_ports, say, start, stop, wait_for
 from s3_signing import authorization
 
-PACKAGE = "seaweedfs=4.18"
-TOOLS = BUILD / "tools"
 REGION = "us-east-1"
 PARTS = ("s3", "master", "volume", "filer")  # Each has an HTTP and a gRPC port.
 
 
-def find_weed():
-    """The program from PATH or build/tools/, where micromamba installs it if need be. None without either."""
-    search = os.pathsep.join([os.environ.get("PATH", ""), str(TOOLS), str(TOOLS / "seaweedfs/bin")])
-    TOOLS.mkdir(parents=True, exist_ok=True)
-    with open(TOOLS / "seaweedfs.lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not shutil.which("weed", path=search) and shutil.which("micromamba"):
-            must(["micromamba", "create", "-y", "-q", "-p", TOOLS / "seaweedfs", "--override-channels", "-c", "conda-forge",
-                  PACKAGE], "installing SeaweedFS", timeout=400)
-        return shutil.which("weed", path=search)
-
-
 def require():
     """The path of the program. Without one, ends the test as skipped."""
-    weed = find_weed()
+    weed = pinned.find("weed")
     if not weed:
-        say("skipped: no SeaweedFS: weed is neither in PATH nor in build/tools/, and there is no micromamba to install it")
+        say("skipped: no SeaweedFS: weed is not on the PATH, and there is no micromamba to install it")
         sys.exit(77)
     return weed
 

@@ -3,15 +3,15 @@ import re
 import sys
 import unittest
 
+import pinned
 from common import ROOT, capture, say
-from kubernetes import tools
 
 CHART = ROOT / "deploy" / "helm" / "orrery"
 GOOD = "image.repository=registry.example/orrery,tls.secret=certs"
 
 
 def helm(*words, values="", name="db"):
-    return capture([tools.helm(), "template", name, CHART, "--kube-version=1.34.0", "--set", GOOD, "--set", values, *words])
+    return capture([pinned.find("helm"), "template", name, CHART, "--kube-version=1.34.0", "--set", GOOD, "--set", values, *words])
 
 
 def rendered(*words, values=""):
@@ -132,7 +132,7 @@ class Chart(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if not tools.helm():
-        say("skipped: no Helm: it is neither in PATH nor in build/tools/, and there is no micromamba to install it")
+    if not pinned.find("helm"):
+        say("skipped: no Helm: it is not on the PATH, and there is no micromamba to install it")
         sys.exit(77)
     unittest.main()
