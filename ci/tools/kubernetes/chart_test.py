@@ -11,7 +11,8 @@ GOOD = "image.repository=registry.example/orrery,tls.secret=certs"
 
 
 def helm(*words, values="", name="db"):
-    return capture([pinned.find("helm"), "template", name, CHART, "--kube-version=1.34.0", "--set", GOOD, "--set", values, *words])
+    return capture([pinned.find("helm"), "template", name, CHART, "--kube-version=1.34.0", "--set", GOOD, "--set", values,
+                    *words])
 
 
 def rendered(*words, values=""):
