@@ -31,9 +31,9 @@ set(ORRERY_command_OPTIONS ${unoptimized})
 # Checks without a try block of their own: up to 30 % less time to compile.
 set(ORRERY_test_OPTIONS ${unoptimized} -DDOCTEST_CONFIG_SUPER_FAST_ASSERTS)
 if(CMAKE_CXX_COMPILER_ID MATCHES Clang)
+  set(ORRERY_doctest_OPTIONS -Wno-cpp)  # Under Clang, doctest includes <ciso646>, which libstdc++ warns of.
   # Tests wait in a loop until another fiber sets a variable, which Clang takes for an endless loop.
-  list(APPEND ORRERY_test_OPTIONS -Wno-for-loop-analysis)
-  list(APPEND ORRERY_test_OPTIONS -Wno-cpp)  # Under Clang, doctest includes <ciso646>, which libstdc++ warns of.
+  list(APPEND ORRERY_test_OPTIONS -Wno-for-loop-analysis ${ORRERY_doctest_OPTIONS})
 endif()
 
 set(ORRERY_quick_OPTIONS ${ORRERY_packaged_OPTIONS})

@@ -12,7 +12,7 @@ file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/doctest.cc CONTENT "#define DOCTEST_CO
 file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/doctest_main.cc
   CONTENT "#include <doctest/doctest.h>\nint main(int argc, char** argv) { return doctest::Context(argc, argv).run(); }\n")
 add_library(orrery_doctest STATIC ${CMAKE_BINARY_DIR}/doctest.cc ${CMAKE_BINARY_DIR}/doctest_main.cc)
-target_compile_options(orrery_doctest PRIVATE $<$<CXX_COMPILER_ID:Clang>:-Wno-cpp>)  # As in precompiled.cmake.
+target_compile_options(orrery_doctest PRIVATE ${ORRERY_doctest_OPTIONS})
 
 # Some subfolders are layers of their own (tests/lint/lint.py), and have their own programs.
 function(orrery_test_program_name libraries out)
@@ -123,11 +123,6 @@ function(orrery_finish_tests)
   file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/gen/tests/corpus/fuzz_targets.inc CONTENT "${fuzz_targets}")
 endfunction()
 
-# An old build folder has cached the system's Python, which nobody chose and which is too old for the tests.
-get_property(help CACHE ORRERY_BROWSER_PYTHON PROPERTY HELPSTRING)
-if(help MATCHES "Debian's own" AND ORRERY_BROWSER_PYTHON STREQUAL /usr/bin/python3)
-  unset(ORRERY_BROWSER_PYTHON CACHE)
-endif()
 set(ORRERY_BROWSER_PYTHON "" CACHE STRING "A Python that has selenium, grpcio and protobuf; if empty, the tests install them")
 
 # Sets `out` to the command that runs a Python script with the libraries of an entry of ci/tools/pinned.toml.
