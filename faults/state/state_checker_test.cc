@@ -280,6 +280,15 @@ TEST_CASE_FIXTURE(InspectedStore,
     SendToRedis({{"SET", "k", "new"}});
     expected = "state-stalled/reported-index";
   }
+  SUBCASE("the report of a member that has caught up") {
+    StoreAgent::LastReport& last = services().driver()->agent()->reported_.at(peer().region_id());
+    last.next = last.next + seconds(3600);
+    const auto& reports = data().pd_leader()->coordinator()->view().regions();
+    auto& known = const_cast<RegionReport&>(*reports.Find(peer().region_id()));  // NOLINT(*-const-cast)
+    known.applied = LogIndex(kHuge);
+    known.pending = {peer().id()};
+    expected = "state-stalled/reported-caught-up";
+  }
   Cleaner& redis = services().cleanup_.cleaners_.back();
   SUBCASE("a timer that does not fire") {
     world.RunInNode(NodeIdOf(kStore), [&redis](Runtime&) { redis.timers_->running_.Reset(); });

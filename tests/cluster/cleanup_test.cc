@@ -12,6 +12,7 @@
 #include "runtime/fiber/scheduler.h"
 #include "runtime/rpc/rpc_client.h"
 #include "server/node/store_data.h"
+#include "server/node/store_services.h"
 #include "server/node_layers.h"
 #include "server/redis/cluster/door_name.h"
 #include "server/redis/data/layout.h"
@@ -430,6 +431,29 @@ TEST_CASE("Old versions: a few cost a few rows each and wait, unless they are a 
   disk.SetSize(disk.used_bytes() + (6 << 20));
   scene.Wait(seconds(80));
   CHECK(scene.Rows(ColumnFamily::kWrite) == versions);
+}
+
+TEST_CASE("Old versions: the counts of a removed replica stay until no crash can bring it back") {
+  CleanupScene scene(8 << 20, minutes(10));
+  scene.LeadAt(1);
+  scene.Redis(20, "r('set', 'k', i)");
+  scene.Wait(seconds(10));
+  const NodeId node(2);
+  const NodeLayers layers = LayersOf(*scene.cluster.world().NodeOf(node)).value();
+  const RegionId region = layers.data.store().FindByKey(TxnRow(RedisPlace(0, "k")))->region_id();
+  const VersionCounts& counts = layers.services.cleanup().versions();
+
+  scene.cluster.world().SetDiskStuck(node, true);
+  scene.Do([&](faults::ClientHost& host, Deadline deadline) {
+    return AdminClient(host.runtime(), host.rpc(), host.kv(), region).ChangeMembers({}, {StoreId(2)}, deadline);
+  });
+  scene.Wait(seconds(30));
+  REQUIRE(layers.data.store().Find(region) == nullptr);
+  CHECK_FALSE(counts.outline().spans().empty());
+
+  scene.cluster.world().SetDiskStuck(node, false);
+  scene.Wait(seconds(30));
+  CHECK(counts.outline().spans().empty());
 }
 
 TEST_CASE("Old versions: late and imported versions lower the floor that a restart continues from") {
