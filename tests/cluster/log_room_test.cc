@@ -100,6 +100,16 @@ TEST_CASE("Log room: a log that costs more than its snapshot goes, although ther
   CHECK(overwritten.End() == 1);
 }
 
+TEST_CASE("Log room: a log keeps what follows a snapshot in transit, however little room there is") {
+  Outage outage(4096);
+  outage.WriteHot(1 << 20, 1000);
+  const uint64_t before = outage.cluster.watch().snapshots();
+  outage.cluster.Boot(StoreId(3));
+  outage.cluster.world().SetDiskSlow(NodeId(3), 100);
+  outage.WriteHot(6 << 20, 1000);
+  CHECK(outage.cluster.watch().snapshots() - before <= kQuietRegions + 1);
+}
+
 TEST_CASE("Log room: on a filling disk, sleeping leaders and followers give up logs that they kept over a restart") {
   Outage outage(1 << 30);
   outage.WriteHot(3 << 20, 1000);
