@@ -111,6 +111,8 @@ void CheckReportsFollow(const Inspection& at) {
     const RegionReport* const found = driver->coordinator()->view().regions().Find(region);
     const RegionReport& known = found == nullptr ? unreported : *found;
     const auto has_caught_up = [&raft = peer->raft()](const raft::Progress& member) {
+      // A leader sends nothing to itself, so its own progress never leaves the first state.
+      if (member.peer == raft.id()) return true;
       return member.state == raft::ProgressState::kReplicate && member.match >= raft.commit();
     };
     const auto caught_up = static_cast<uint64_t>(std::ranges::count_if(peer->raft().progress(), has_caught_up));
