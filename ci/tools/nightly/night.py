@@ -65,7 +65,7 @@ class Night:
         self._deadline = self._began + self.budget
         self._slice = min(BUILD_SLICE_SECONDS, self.budget / 4)
         self._allowance = 0.0  # Seconds that builds may still take while other stages could run instead.
-        self._need_at_most = float("inf")
+        self._has_one_stage = False
         self._queue: list[Stage] = []
         self._blocked: set[str] = set()  # Stages that have raised NotReady.
 
@@ -79,8 +79,7 @@ class Night:
         self._queue = [stage for stage in self._queue if not self._skip(stage)]
         reason = self._prepare(prepare) if self._queue else ""
         self._allowance = self._usable() / 2
-        if len(self._queue) == 1:  # Whoever asks for one stage wants it tried, however short the time is.
-            self._need_at_most = max(1, self._usable() / 2)
+        self._has_one_stage = len(self._queue) == 1
         while not reason and not self._runner.signal and (stage := self._next()):
             self._take_turn(stage)
             self.history.save()
@@ -99,7 +98,10 @@ class Night:
         return record.overrun if self._runner.date() - record.measured_at < MEASUREMENT_SECONDS else 0
 
     def _need(self, stage: Stage) -> float:
-        return min(self._need_at_most, max(1, stage.least + self._overrun(stage)))
+        seconds = stage.least + self._overrun(stage)
+        if self._has_one_stage:  # Whoever asks for one stage wants it tried, however short the time is.
+            seconds = min(seconds, self._usable() / 2)
+        return max(1, seconds)
 
     def _is_built(self, stage: Stage) -> bool:
         return stage.build is None or self.history[stage.name].built_on == self.commit

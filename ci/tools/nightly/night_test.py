@@ -131,6 +131,10 @@ class Queue(Nights):
         chosen = [self.stage("a", least=5000, builds=1300)]
         self.assertEqual([self.statuses(10, chosen)["a"] for _ in range(3)], [CUT_SHORT, CUT_SHORT, PASSED])
 
+    def test_a_stage_that_is_chosen_alone_runs_although_its_build_took_most_of_the_time(self):
+        self.assertEqual(self.statuses(25, [self.stage("a", least=600, builds=900)]), {"a": PASSED})
+        self.assertLess(self.given["a"], 600)
+
     def test_installing_and_the_release_build_are_charged(self):
         chosen = [self.stage("a"), self.stage("b")]
         self.assertEqual(self.night(10, chosen, spent=100, prepare=lambda: self.runner.take(100)).count(PASSED), 1)
