@@ -18,11 +18,11 @@ import re
 import shutil
 import tempfile
 
+import pinned
 from campaigns.failures import system
 from common import BUILD, ROOT, Failure, build, capture, must, run_main, say
 from kubernetes.base_image import make_base
 from kubernetes.image import build_image
-from kubernetes.tools import helm
 
 DEBIAN_RELEASES = ("12", "13")  # The image is made of the first.
 CHECKSUMS = "SHA256SUMS"
@@ -44,7 +44,7 @@ def checked_version(tag: str) -> str:
 
 
 def helm_program() -> pathlib.Path:
-    if found := helm():
+    if found := pinned.find("helm"):
         return pathlib.Path(found)
     raise Failure("there is no helm: install it, or micromamba, which this script then gets it with")
 
