@@ -1,5 +1,7 @@
 #include "server/store/txn/version_sweeper.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "raft/region/store/store.h"
