@@ -111,7 +111,7 @@ void CheckReportsFollow(const Inspection& at) {
     const RegionReport* const found = driver->coordinator()->view().regions().Find(region);
     const RegionReport& known = found == nullptr ? unreported : *found;
     const auto has_caught_up = [&raft = peer->raft()](const raft::Progress& member) {
-      // A leader sends nothing to itself, so its own progress never leaves the first state.
+      // A leader sends nothing to itself, so its own progress stays in the state kProbe.
       if (member.peer == raft.id()) return true;
       return member.state == raft::ProgressState::kReplicate && member.match >= raft.commit();
     };

@@ -45,7 +45,7 @@ def checked_version(tag: str) -> str:
 
 def helm_program() -> pathlib.Path:
     if found := pinned.find("helm"):
-        return pathlib.Path(found)
+        return found
     raise Failure("there is no helm: install it, or micromamba, which this script then gets it with")
 
 
