@@ -9,6 +9,7 @@
 #include "pd/state/pd_machine.h"
 #include "server/node/store_data.h"
 #include "server/node/store_services.h"
+#include "sim/world.h"
 
 namespace orrery::faults {
 namespace {
