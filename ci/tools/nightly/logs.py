@@ -7,6 +7,7 @@ import subprocess
 from collections.abc import Iterable, Sequence
 
 from common import BUILD, ROOT, Failure, say, start, stop
+from score import LAST_LINE
 
 FOLDER = BUILD / "nightly"
 # How the stages' programs announce a failure before they end. A campaign prints "(known) FAILED" for one that is excused.
@@ -55,12 +56,16 @@ def begin(command: Sequence[object], log: str, errors: str | None = None) -> sub
 
 
 def verdict(process: subprocess.Popen[bytes], log: str, quoted: int = 25) -> str:
-    """Waits for the process and returns the last line of its log. A failure quotes the end of the log."""
+    """Waits for the process and returns the last line of its log. A failure quotes the end of the log.
+
+    If the last line only counts checks, the failure begins with the first check that failed."""
     code = process.wait()
     stop(process)
     lines = full_lines(log)
     last = lines[-1] if lines else "no output"
     if code != 0:
+        if (counts := LAST_LINE.fullmatch(last)) and 0 < int(counts[2]) < len(lines):
+            last = f"{lines[-1 - int(counts[2])].removeprefix('FAILED ')}; {last}"
         raise Failure(f"{last} (exit {code})\n" + "\n".join(lines[-quoted:]))
     return last
 

@@ -71,6 +71,10 @@ class Logs(Folder):
     def run_logged(self, script):
         return logs.run_logged(["sh", "-c", script], "x.log")
 
+    def test_counts_of_checks_come_after_the_first_that_failed(self):
+        with self.assertRaisesRegex(Failure, r"\Atidy: a.cc; 5 passed, 2 failed \(exit 1\)\n"):
+            self.run_logged("echo one; echo FAILED tidy: a.cc; echo FAILED ruff; echo 5 passed, 2 failed; exit 1")
+
     def test_the_last_line_is_the_verdict(self):
         self.assertEqual(self.run_logged("echo one; echo 5 of 5 caught; echo"), "5 of 5 caught")
 
