@@ -46,6 +46,14 @@ def from_conda_forge(entry: str) -> pathlib.Path | None:
     return folder / "prefix" / "bin" / entry
 
 
+def from_distribution(*packages: str) -> pathlib.Path:
+    """The folder into which these packages of the system's distribution are unpacked. No service of theirs is started."""
+    folder = _folder_of(packages[0], list(packages))
+    _install_once(folder, [["apt-get", "download", *packages],
+                           ["sh", "-ec", 'for package in *.deb; do dpkg-deb --extract "$package" root; rm "$package"; done']])
+    return folder / "root"
+
+
 def find(entry: str) -> pathlib.Path | None:
     """The program of that name on the PATH, or else the result of from_conda_forge."""
     found = shutil.which(entry)
