@@ -14,7 +14,7 @@ namespace {
 
 /// Records beyond this wait, however small their number; one alone may be larger. About what slow stores write in a
 /// second: each record has to be answered within the timeout.
-constexpr size_t kBytesUnderWayMax = size_t{3} << 20;
+constexpr size_t kBytesUnderWayMax = size_t{2} << 20;
 
 constexpr size_t kSortedBytesMax = size_t{2} << 20;
 constexpr size_t kRecordOverheadBytes = 256;
