@@ -93,14 +93,16 @@ class ClusterOracle::Eyes final : public StoreObserver {
   }
   void OnReadServed(RegionId region, PeerId peer, uint64_t context, LogIndex applied) override {
     oracle_.raft_laws_.OnReadServed(region, peer, context, applied);
+    oracle_.read_law_.OnConfirmed(store_, region);
   }
   void OnLeaseRead(RegionId region, PeerId peer, Term term, LogIndex applied) override {
     oracle_.raft_laws_.OnLeaseRead(region, peer, term, applied);
     oracle_.region_laws_.OnLeaseRead(store_, region);
+    oracle_.read_law_.OnConfirmed(store_, region);
   }
-  LogIndex OnReadCame(RegionId region) override { return oracle_.read_law_.Acknowledged(region); }
-  void OnReadAnswered(RegionId region, LogIndex came, LogIndex applied) override {
-    std::string words = ReadLaw::Check(store_, region, came, applied);
+  ReadArrival OnReadCame(RegionId region) override { return oracle_.read_law_.Arrival(store_, region); }
+  void OnReadAnswered(RegionId region, ReadArrival came, LogIndex applied) override {
+    std::string words = oracle_.read_law_.Check(store_, region, came, applied);
     if (!words.empty()) oracle_.Break("read-sees-acknowledged", std::move(words));
   }
   void OnView(RegionId region, const raft::RaftView& view, const raft::ConfState& conf) override {

@@ -159,8 +159,8 @@ class ClusterTracer::State::StoreTracer final : public StoreObserver, public Req
   void OnLeaseRead(RegionId region, PeerId peer, Term term, LogIndex applied) override {
     inner_.OnLeaseRead(region, peer, term, applied);
   }
-  LogIndex OnReadCame(RegionId region) override { return inner_.OnReadCame(region); }
-  void OnReadAnswered(RegionId region, LogIndex came, LogIndex applied) override {
+  ReadArrival OnReadCame(RegionId region) override { return inner_.OnReadCame(region); }
+  void OnReadAnswered(RegionId region, ReadArrival came, LogIndex applied) override {
     inner_.OnReadAnswered(region, came, applied);
   }
   void OnStateHash(RegionId region, PeerId peer, LogIndex index, const StateHash& state) override {

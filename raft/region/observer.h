@@ -17,6 +17,12 @@ namespace orrery {
 class RequestObserver;
 struct Region;
 
+/// What a StoreObserver knew when a read came. The store only hands it back with the answer.
+struct ReadArrival {
+  LogIndex acknowledged;       ///< Up to where writes may have been acknowledged.
+  uint64_t confirmations = 0;  ///< How often a lease or a quorum had confirmed that the replica leads.
+};
+
 /// Watches one store from outside: for oracles that compare replicas. Must not change anything, nor suspend.
 /// Outlives the node. Production has none.
 class StoreObserver {
@@ -60,9 +66,9 @@ class StoreObserver {
   /// A read is to be answered from the state as of `applied`, and no quorum was asked: by the lease of `term`.
   virtual void OnLeaseRead(RegionId region, PeerId peer, Term term, LogIndex applied) = 0;
   /// A client's read has come to this store. What is returned goes to OnReadAnswered, and nowhere else.
-  virtual LogIndex OnReadCame(RegionId region) = 0;
+  virtual ReadArrival OnReadCame(RegionId region) = 0;
   /// The answer to it leaves the store, read from the state as of `applied`.
-  virtual void OnReadAnswered(RegionId region, LogIndex came, LogIndex applied) = 0;
+  virtual void OnReadAnswered(RegionId region, ReadArrival came, LogIndex applied) = 0;
   /// The hash of the replicated state as of `index`, whenever the replica computed it.
   virtual void OnStateHash(RegionId region, PeerId peer, LogIndex index, const StateHash& state) = 0;
 };

@@ -30,14 +30,14 @@ void RawReader::Take(const Target& target, Deadline deadline, Done done) {
   if (peer == nullptr)
     return done(Result<RawState>(Status(StatusCode::kNotMember, "the replica has just been destroyed")));
   StoreObserver* const observer = parts_.store.parts().observer;
-  const LogIndex came = observer == nullptr ? LogIndex() : observer->OnReadCame(target.region);
+  const ReadArrival came = observer == nullptr ? ReadArrival() : observer->OnReadCame(target.region);
   peer->Read(deadline, [this, target, came, done = std::move(done)](Result<RegionSnapshot> snapshot) mutable {
     done(StateOf(target, came, std::move(snapshot)));
   });
 }
 
 /// Called as the snapshot is taken: only then do state machine and snapshot agree.
-Result<RawState> RawReader::StateOf(const Target& target, LogIndex came, Result<RegionSnapshot> snapshot) {
+Result<RawState> RawReader::StateOf(const Target& target, ReadArrival came, Result<RegionSnapshot> snapshot) {
   ORRERY_RETURN_IF_ERROR(snapshot.status());
   const Region& region = snapshot->region();
   if (target.version != 0 && target.version != region.epoch.version) {

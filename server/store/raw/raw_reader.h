@@ -7,6 +7,7 @@
 #include "raft/kv/known_time.h"
 #include "raft/kv/raw_store.h"
 #include "raft/kv/raw_value.h"
+#include "raft/region/observer.h"
 #include "raft/region/region_snapshot.h"
 #include "runtime/base/callback.h"
 #include "runtime/base/function_ref.h"
@@ -28,7 +29,7 @@ struct RawState {
   RegionSnapshot snapshot;
   /// Absent while the replica is between two states (Peer::settled): rows that never expire can be read all the same.
   std::optional<uint64_t> clock_ms;
-  LogIndex came;  ///< Of StoreObserver::OnReadCame.
+  ReadArrival came;
   /// For the observer: what the engine had applied when the snapshot was taken, if that was in memory.
   std::optional<LogIndex> stored_applied;
 };
@@ -133,7 +134,7 @@ class RawReader {
 
   template <class Done>
   void Take(const Target& target, Deadline deadline, Done done);
-  Result<RawState> StateOf(const Target& target, LogIndex came, Result<RegionSnapshot> snapshot);
+  Result<RawState> StateOf(const Target& target, ReadArrival came, Result<RegionSnapshot> snapshot);
   void Read(PointRead read);
   void Answer(PointRead read, RawState state);
   void AnswerSlowly(PointRead read, RawState state);
