@@ -96,7 +96,15 @@ struct ProcessHistory {
     StateLag caught_up = {};
   };
 
+  /// DataMachine::row_writes of a leader, at the last look.
+  struct WriteCount {
+    Term term = {};
+    LogIndex applied = {};
+    uint64_t row_writes = 0;
+  };
+
   std::map<RegionId, Leadership> leaderships;
+  std::map<RegionId, WriteCount> write_counts;
   std::map<RegionId, ReportLags> report_lags;
   std::vector<RegionId> learning;        ///< Leaderships that were not yet seen to know of earlier reads.
   std::map<RegionId, Term> handed_over;  ///< The last term in which a follower was told to take over.
@@ -114,6 +122,9 @@ struct ProcessHistory {
   uint64_t largest_read = 0;
   uint64_t known_time_ms = 0;
   uint64_t policy_revision = 0;
+  /// The scrub's passes over the files, and the bytes that it had read when the last one ended.
+  uint64_t scrub_passes = 0;
+  uint64_t scrubbed_bytes = 0;
 };
 
 /// The context for checking one store: its components, the rules, and what earlier checks have recorded.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <utility>
 
 #include "faults/state/component_checks.h"
 #include "faults/trace/promise_ledger.h"
@@ -128,6 +129,16 @@ void CheckRememberedWrites(const Inspection& at, const Peer& peer, const WriteMe
                          at.ledger->CountForgottenWrites(region.begin, region.end, compared, is_new), 0);
 }
 
+/// A backup confirms its pin if the leader's count has not changed, so no change of rows may go uncounted.
+void CheckWriteCount(const Inspection& at, const Peer& peer, uint64_t row_writes) {
+  if (at.ledger == nullptr || !peer.is_leader()) return;
+  const ProcessHistory::WriteCount before =
+      std::exchange(at.process.write_counts[peer.region_id()], {peer.term(), peer.applied(), row_writes});
+  const LogIndex changed = at.ledger->LastRowChange(peer.region_id(), peer.term());
+  if (before.term != peer.term() || changed <= before.applied || changed > peer.applied()) return;
+  at.rules.ClaimedAtLeast("counted-writes", row_writes, before.row_writes + 1);
+}
+
 void CheckFences(const Inspection& at, const Peer& peer) {
   const Fences* const fences = peer.fences();
   if (fences != nullptr) {
@@ -157,6 +168,7 @@ void CheckDataState(const Inspection& at, const Peer& peer) {
   CheckDeletedKeyspaces(at, peer);
   CheckErasures(at, peer, machine);
   CheckRememberedWrites(at, peer, machine.memory());
+  CheckWriteCount(at, peer, machine.row_writes());
   at.rules.ClaimedAtMost("removal-point", garbage.removed.value(), garbage.safe.value());
   const ClusterHistory::Logged& logged = at.cluster.logged;
   if (!logged.is_complete) return;

@@ -1,6 +1,7 @@
 // The budgets, pins and copies of a store's services: server/store/.
 
 #include <algorithm>
+#include <utility>
 
 #include "faults/state/component_checks.h"
 #include "faults/state/led_regions.h"
@@ -73,6 +74,15 @@ void CheckPolicy(const Inspection& at) {
   if (policy.durable_) durable = revision;
 }
 
+/// A pass begins with a flush, so it has a table to read. Only a process's first pass may resume behind the last one.
+void CheckScrub(const Inspection& at) {
+  const Scrubber::Progress& files = at.layers.services.scrubber_.files_;
+  const uint64_t passes_before = std::exchange(at.process.scrub_passes, files.passes);
+  if (files.passes == passes_before) return;
+  const uint64_t bytes_before = std::exchange(at.process.scrubbed_bytes, files.bytes);
+  if (passes_before > 0) at.rules.ClaimedAtLeast("scrubbed-bytes", files.bytes, bytes_before + 1);
+}
+
 }  // namespace
 
 std::vector<LedRegion> LedRegionsOf(const NodeLayers& layers) {
@@ -113,6 +123,7 @@ void CheckServices(const Inspection& at) {
   at.rules.Monotonic("known-time", data.time().ms(), at.process.known_time_ms);
   CheckTimeReached(at, "known-time", data.time().ms());
   CheckPolicy(at);
+  CheckScrub(at);
   // Its directory must refuse a program that could not read what the cluster's version allows to be written.
   const VersionGate& gate = services.gate();
   if (gate.knows_version() && !at.cluster.logged.removed_stores.contains(at.store)) {

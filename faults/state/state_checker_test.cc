@@ -238,6 +238,24 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: what a region must pass on with
   CHECK(With(version, version + 1).empty());
 }
 
+TEST_CASE_FIXTURE(InspectedStore, "StateChecker: a write that a backup's pin would not notice") {
+  const auto write_and_forget = [this](uint64_t forgotten) {
+    const uint64_t counted = machine().row_writes_;
+    SendToRedis({{"SET", "k", "new"}});
+    Await([&] { return machine().row_writes_ > counted && peer().settled(); });
+    machine().row_writes_ = std::max(counted, machine().row_writes_ - forgotten);
+  };
+  CHECK(After([&] { write_and_forget(0); }).empty());
+  CHECK(After([&] { write_and_forget(1); }) == "state-claimed/counted-writes");
+}
+
+TEST_CASE_FIXTURE(InspectedStore, "StateChecker: a pass of the scrub that has read nothing") {
+  Scrubber::Progress& files = services().scrubber_.files_;
+  files.passes = 1;
+  CHECK(After([&] { ++files.passes, ++files.bytes; }).empty());
+  CHECK(With(files.passes, files.passes + 1) == "state-claimed/scrubbed-bytes");
+}
+
 TEST_CASE_FIXTURE(InspectedStore, "StateChecker: what a directory must keep") {
   CHECK(With(data().directory().ident_.format, kFirstClusterVersion) == "state-claimed/prepared-version");
 

@@ -64,6 +64,11 @@ void PromiseLedger::OnWrite(ByteView key, const WriteId& id, uint64_t version) {
   place->second = {.id = id, .version = version};
 }
 
+LogIndex PromiseLedger::LastRowChange(RegionId region, Term term) const {
+  const auto found = last_row_changes_.find(region);
+  return found == last_row_changes_.end() || found->second.first != term ? LogIndex() : found->second.second;
+}
+
 size_t PromiseLedger::CountForgottenWrites(ByteView begin, ByteView end, uint64_t version,
                                            FunctionRef<bool(const WriteId&)> is_new) const {
   size_t forgotten = 0;

@@ -68,6 +68,13 @@ class PromiseLedger {
   size_t CountForgottenWrites(ByteView begin, ByteView end, uint64_t version,
                               FunctionRef<bool(const WriteId&)> is_new) const;
 
+  // ---- Pins: a backup confirms one if its region has counted no write since. ----
+
+  /// The command at `index`, which was logged in `term`, has changed rows.
+  void OnRowsChanged(RegionId region, Term term, LogIndex index) { last_row_changes_[region] = {term, index}; }
+  /// The index of the region's latest such command if that is of `term`, else 0.
+  LogIndex LastRowChange(RegionId region, Term term) const;
+
  private:
   struct LastWrite {
     WriteId id;
@@ -82,6 +89,7 @@ class PromiseLedger {
   KeyRangeMap<Timestamp> safe_points_;
   KeyRangeMap<Timestamp> resolved_;
   std::map<Bytes, LastWrite, std::less<>> last_writes_;
+  std::map<RegionId, std::pair<Term, LogIndex>> last_row_changes_;
 };
 
 }  // namespace orrery::faults

@@ -69,6 +69,7 @@ void RowTracer::OnCommand(const Region& region, LogPosition at, size_t place, By
     for (const KeySpan& range : command.fence.ranges) audit_.Exempt(range.begin, range.end);
     Line("fence", [&] { return command.fence.ToString() + " " + FencePhaseName(command.fence.phase); });
   } else if (command.kind == DataCommandKind::kWrite && outcome == StatusCode::kOk) {
+    if (!command.rows.empty()) ledger_.OnRowsChanged(region.id, at.term, at.index);
     TraceWrite(command);
   } else if (!command.rows.empty()) {
     Line("write", [&] {
