@@ -19,7 +19,7 @@ orrery_library(orrery_region
     store/store.cc store/store_messages.cc store/store_snapshots.cc store/store_destroy.cc store/store_sleep.cc change_members.cc
     fill.cc snapshot/fill_import.cc snapshot/fill_stream.cc snapshot/fills.cc
     merge_region.cc store/store_merge.cc store/snapshot_queues.cc store/replica_removals.cc store/pending_replicas.cc
-    store/log_room.cc
+    store/log_room.cc store/entry_fetches.cc
   LIBRARIES orrery_region_values orrery_storage orrery_fiber orrery_runtime)
 
 orrery_library(orrery_error_reply SOURCES error_reply.cc LIBRARIES orrery_region orrery_kv_api orrery_rpc)

@@ -72,6 +72,41 @@ struct Outage {
   Cluster cluster;
 };
 
+TEST_CASE("Log room: many regions that catch up over a thin link read their entries once, and drop no frame") {
+  constexpr uint64_t kRegions = 16;
+  constexpr uint64_t kWritesPerRegion = 8;
+  Cluster cluster({.tune = [](StoreOptions& options) {
+    options.log.cache_bytes_max = 0;
+    options.region.raft.append_bytes_max = 256 << 10;
+    options.region.send_queue_bytes_max = 2 << 20;
+  }});
+  REQUIRE(cluster.Initialise().ok());
+  const auto key_of = [](uint64_t region) { return std::to_string(100 + region); };
+  for (uint64_t region = 1; region < kRegions; ++region) {
+    REQUIRE(cluster.Run([&](KvClient&, AdminClient& admin) {
+      const Deadline deadline = Deadline::After(cluster.Now(), seconds(30));
+      REQUIRE(admin.Split(RowKey(KeyMode::kRaw, Keyspace(), key_of(region)), RegionId(10 + region), deadline).ok());
+    }));
+    cluster.world().RunFor(seconds(1));
+  }
+  cluster.Crash(StoreId(3));
+  // Each write fills an append.
+  for (uint64_t write = 0; write < kRegions * kWritesPerRegion; ++write) {
+    REQUIRE(cluster.Put(key_of(write % kRegions), Bytes(140 << 10, 'v')).ok());
+  }
+  const uint64_t fetched = cluster.ProbeCount("region.log.fetched");
+  cluster.world().ThinLink({}, {NodeIdOf(StoreId(3))}, 20 << 20);
+  cluster.Boot(StoreId(3));
+  for (uint64_t region = 1; region < kRegions; ++region) {
+    CHECK(cluster.AwaitEqual({StoreId(1), StoreId(2), StoreId(3)}, RegionId(10 + region)));
+  }
+  CHECK(cluster.watch().snapshots() == 0);
+  CHECK(cluster.ProbeCount("region.log.fetch_waits") > 0);
+  CHECK(cluster.ProbeCount("region.transport.queue_full") == 0);
+  // A region's first entries are also sent as a probe, perhaps twice.
+  CHECK(cluster.ProbeCount("region.log.fetched") - fetched <= kRegions * (kWritesPerRegion + 3));
+}
+
 TEST_CASE("Log room: a busy region gives up its whole log, keeps none afterwards, and costs the others nothing") {
   Outage outage(1 << 20);
   outage.WriteHot(3 << 20, 1000);

@@ -18,8 +18,6 @@ namespace {
 
 /// Installs and destructions at a time; more wait.
 constexpr size_t kHelpersMax = 16;
-/// Reads of old entries at a time; more wait.
-constexpr size_t kFetchesMax = 2;
 /// Hashes of replicas for comparison at a time; more are skipped.
 constexpr size_t kHashesMax = 4;
 /// How long an apply that met full write buffers waits.
@@ -68,7 +66,7 @@ Store::Store(const StoreParts& parts)
       frames_(parts_.options.inbox_bytes_max),
       receiver_(parts.runtime, parts.engine, parts_.options, parts.cluster, parts.self, *this),
       helpers_(parts.runtime.domain, "store helpers", kHelpersMax),
-      fetches_(parts.runtime.domain, "store fetches", kFetchesMax),
+      fetches_(parts.runtime, parts_.options, std::bind_front(&Store::Fetch, this)),
       hashes_(parts.runtime.domain, "store hashes", kHashesMax) {
   raft_options_.probes = &parts_.runtime.probes;
   parts_.runtime.network.Listen(Channel::kSnapshot, this);
@@ -159,11 +157,15 @@ void Store::MarkDirty(Peer& peer) {
 
 void Store::WantFetched(Peer& peer, const OldEntries::Wish& wish) {
   ORRERY_PROBE(parts_.runtime.probes, "region.log.fetched");
-  const RegionId region = peer.region_id();
-  fetches_.Run(FiberName("fetch", HashCombine(region.value(), wish.begin.value())), [this, region, wish] {
-    std::vector<raft::Entry> entries = OldEntries::Read(parts_.engine, region, wish);
-    if (Peer* const asking = Find(region)) asking->OnFetched(wish.begin, std::move(entries));
-  });
+  fetches_.Add(peer, wish);
+  Wake();
+}
+
+/// Suspends.
+void Store::Fetch(RegionId region, const OldEntries::Wish& wish) {
+  std::vector<raft::Entry> entries = OldEntries::Read(parts_.engine, region, wish);
+  if (Peer* const asking = Find(region)) asking->OnFetched(wish.begin, std::move(entries));
+  Wake();
 }
 
 void Store::Wake() {
@@ -292,6 +294,7 @@ void Store::Turn() {
   }
   sleep_.SendPresence();
   transport_.Flush();
+  fetches_.BeginSome();
   (void)Submit(std::move(submission));
   if (regions.size() > 1) ApplyTogether(regions);
   const std::vector<RegionId> postponed = VisitWithinBudget(regions, turns_, [this](RegionId region) {

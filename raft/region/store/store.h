@@ -11,6 +11,7 @@
 #include "raft/region/snapshot/snapshot_receiver.h"
 #include "raft/region/state_hash.h"
 #include "raft/region/store/changed_regions.h"
+#include "raft/region/store/entry_fetches.h"
 #include "raft/region/store/helper_queue.h"
 #include "raft/region/store/inbox.h"
 #include "raft/region/store/log_room.h"
@@ -168,6 +169,7 @@ class Store final : private RaftTransport::Listener,
   bool Ticks() const { return !ticking_.empty() || !contacts_.empty(); }
   void TickIfDue();
   void Turn();
+  void Fetch(RegionId region, const OldEntries::Wish& wish);
   std::vector<RegionId> TakeDirty();
   void SortDirty();
   void ApplyTogether(std::span<const RegionId> regions);
@@ -241,7 +243,7 @@ class Store final : private RaftTransport::Listener,
   SnapshotReceiver receiver_;
   HelperQueue helpers_;  ///< Installs and destructions.
   ReplicaRemovals removals_{parts_, ranges_, helpers_, [this] { Wake(); }};
-  HelperQueue fetches_;  ///< Of old entries.
+  EntryFetches fetches_;
   TaskGroup hashes_;
   size_t checksums_ = 0;  ///< Under way.
   LogRoom log_room_{*this, budgets_.log_bytes};
