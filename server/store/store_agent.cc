@@ -359,7 +359,9 @@ void StoreAgent::ReportRegions() {
   for (const auto& [region, peer] : parts_.store.peers()) {
     if (region != kPdRegion && peer->is_leader()) led.push_back(region);
   }
-  std::erase_if(reported_, [this](const auto& each) { return parts_.store.Find(each.first) == nullptr; });
+  const auto is_gone = [this](const auto& each) { return parts_.store.Find(each.first) == nullptr; };
+  std::erase_if(reported_, is_gone);
+  std::erase_if(logged_steps_, is_gone);
   std::erase_if(left_whole_, [this](const auto& each) { return parts_.store.Find(each.first.first) == nullptr; });
   std::vector<RegionReport> reports;
   size_t key_bytes = 0;
@@ -417,7 +419,11 @@ void StoreAgent::Obey(const Instruction& instruction) {
   }
   const Step& step = instruction.step;
   ORRERY_PROBE(parts_.runtime.probes, "server.agent.instructed");
-  ORRERY_LOG(parts_.runtime.log, LogLevel::kInfo, "placement", "{}: {}", ToString(peer->region()), ToString(step));
+  const std::string what = fmt::format("{} {}.{} {}", peer->term().value(), instruction.epoch.version,
+                                       instruction.epoch.conf_version, ToString(step));
+  if (std::exchange(logged_steps_[instruction.region], what) != what) {
+    ORRERY_LOG(parts_.runtime.log, LogLevel::kInfo, "placement", "{}: {}", ToString(peer->region()), ToString(step));
+  }
   if (step.kind == Step::Kind::kSplit) return Split(instruction.region, step.keys, {});
   if (step.kind == Step::Kind::kMerge) {
     if (!step.keys.empty()) parts_.merges.Begin(instruction.region, step.keys.front());

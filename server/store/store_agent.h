@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -108,6 +109,8 @@ class StoreAgent {
   StoreReporter reporter_;
   OrphanRemover orphans_;
   std::map<RegionId, LastReport> reported_;
+  /// The last instruction that was logged for each region. The placement driver repeats it until it is carried out.
+  std::map<RegionId, std::string> logged_steps_;
   std::set<RegionId> at_work_;  ///< What the jobs are about: one for a region at a time.
   /// By region and limit: when the region last proved to be below that limit, or to hold a single key.
   std::map<std::pair<RegionId, uint64_t>, Weighing> left_whole_;

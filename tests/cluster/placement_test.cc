@@ -1,16 +1,21 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <map>
+#include <sstream>
+#include <string>
 
 #include "api/keys/keys.h"
 #include "cli/ctl/current_regions.h"
 #include "client/transaction.h"
 #include "faults/cluster/client_host.h"
+#include "faults/cluster/sim_cluster.h"
 #include "faults/inject/message_filters.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "server/store/known_cluster.h"
 #include "sim/disk/sim_disk.h"
+#include "sim/trace.h"
 #include "tests/cluster/cluster_fixture.h"
 
 // Stories about the placement driver: nobody tells regions where to live.
@@ -287,6 +292,30 @@ TEST_CASE("Placement: a drained store ends empty, while its leader is killed") {
               [&](const PdOverview& overview) { return AllHave(overview, 3) && ReplicasOn(overview, drained) == 0; }));
   CHECK(cluster.Get("key7") == "value7");
   CHECK(cluster.watch().violations().empty());
+}
+
+TEST_CASE("Placement: a step that waits for a snapshot is logged once, however often it is ordered") {
+  std::string lines;
+  sim::Trace trace(&lines, LogLevel::kInfo);
+  Cluster cluster({.stores = 3, .spares = 1, .placement = true}, {.trace = &trace});
+  REQUIRE(cluster.Initialise().ok());
+  REQUIRE(
+      Await(cluster, [](const PdOverview& overview) { return AllHave(overview, 3) && overview.stores.size() == 4; }));
+  const StoreId drained = cluster.Overview().regions.front().region.members.front().life.store;
+  cluster.world().Filter({}, {}, [](Channel channel, Bytes&) { return channel != Channel::kSnapshot; });
+  cluster.Run([&](KvClient&, AdminClient& admin) {
+    PdClient pd(cluster.world().RuntimeOf(NodeId(kClientNodeBit | 1)), admin.rpc(), {StoreId(1), StoreId(2)});
+    CHECK(pd.ChangeStore(PdMethod::kDrainStore, drained, Deadline::After(cluster.Now(), seconds(20))).ok());
+  });
+  cluster.world().RunFor(seconds(15));
+  std::map<std::string, int> counts;
+  std::istringstream stream(lines);
+  for (std::string line; std::getline(stream, line);) {
+    if (line.contains(": add a learner on store")) ++counts[line.substr(line.find("placement: "))];
+  }
+  REQUIRE(!counts.empty());
+  CHECK(cluster.ProbeCount("server.agent.instructed") > 10 * counts.size());
+  for (const auto& [line, count] : counts) CHECK_MESSAGE(count == 1, line);
 }
 
 TEST_CASE("Placement: people have a region moved, led by another and split; what cannot be done is refused by name") {
