@@ -14,7 +14,7 @@ from typing import Any
 
 import resp
 from clusters import PATIENCE_SECONDS, StoreProcesses
-from common import Failure, must, start, wait_for
+from common import Failure, must, say, start, wait_for
 
 HANG_SECONDS = 3600  # Only ends a hang of a command that reads or writes all data.
 STALL_SECONDS = 600  # The --timeout of such a command.
@@ -131,7 +131,9 @@ class RedisKeys:
                     for at in range(0, len(pairs), KEYS_PER_MSET)]
 
         def is_acknowledged() -> bool:
-            with resp.Redis(self._cluster.redis_port(1)) as redis:
+            """A store that has stood still for a second closes its connections, so that no late command takes effect."""
+            self._cluster.check_running()
+            with contextlib.suppress(ConnectionError), resp.Redis(self._cluster.redis_port(1)) as redis:
                 commands[:] = [command for command in commands if redis(*command) != "OK"]
             return not commands
 
@@ -172,6 +174,8 @@ class SteadyLoad:
     def __enter__(self) -> SteadyLoad:
         self._pool = concurrent.futures.ThreadPoolExecutor(1)
         self._running = self._pool.submit(self._run)
+        # The next pause raises the error, but that may be several steps later.
+        self._running.add_done_callback(lambda done: done.exception() and say(f"the load has failed: {done.exception()!r}"))
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -1,10 +1,13 @@
 """The verdict of ci/size, its choice of a size, and its checksum."""
 
+import random
 import unittest
+from unittest import mock
 
+import resp
 from common import Failure
 from nightly.size import GB, choose_size
-from nightly.size_data import crc64
+from nightly.size_data import RedisKeys, crc64
 from nightly.size_verdict import ROWS_FLOOR, RULES, Figures, complaints, figure_table
 
 ONES: Figures = {rule.figure: 1 for rule in RULES}
@@ -56,6 +59,16 @@ class Parts(unittest.TestCase):
     def test_a_size_that_cannot_be_run_is_refused(self) -> None:
         for gigabytes in (0, -1, 30, float("nan")):
             self.assertRaises(Failure, choose_size, gigabytes, 40 * GB)
+
+    def test_a_redis_write_is_repeated_if_the_store_closes_the_connection(self) -> None:
+        with mock.patch.object(resp, "Redis") as connect:
+            connect.return_value.__exit__.return_value = False
+            ask = connect.return_value.__enter__.return_value
+            ask.side_effect = [ConnectionResetError(), "OK"]
+            keys = RedisKeys(mock.Mock())
+            keys.write(random.Random(1), [(7, 0)])
+        self.assertEqual(ask.call_args_list, [ask.call_args] * 2)
+        self.assertEqual(keys.count, 1)
 
     def test_the_checksum_is_crc_64_xz(self) -> None:
         self.assertEqual(crc64(b"123456789"), 0x995DC9BBDF1939FA)
