@@ -312,7 +312,7 @@ def stages(commit: str, day: int, seed: int, seeds: int) -> list[Stage]:
         Stage("mutation", 140, 25, lambda turn: mutation(turn, seed), lambda planned: build_mutation(planned, seed),
               note=mutation_note),
         Stage("clients", 600, 8, lambda turn: clients(turn.seconds, seed), build_clients),
-        Stage("upgrade", 60, 1, lambda turn: rolling_upgrade(turn.seconds), lambda _: upgrade.build_releases()),
+        Stage("upgrade", 480, 1, lambda turn: rolling_upgrade(turn.seconds), lambda _: upgrade.build_releases()),
         Stage("kubernetes", 900, 0, lambda _: run_logged(["./ci/kubernetes"], "kubernetes.log")),
         Stage("benchmarks", 60, 10, lambda turn: benchmarks(turn.seconds, day), build_benchmarks),
         Stage("scale", 300, 0, lambda _: scale(seed), lambda _: build("release", "orrery_large_cluster")),
