@@ -122,9 +122,11 @@ struct ProcessHistory {
   uint64_t largest_read = 0;
   uint64_t known_time_ms = 0;
   uint64_t policy_revision = 0;
-  /// The scrub's passes over the files, and the bytes that it had read when the last one ended.
+  /// The scrub's passes over the files and its bytes at the last look, and its bytes at the last look before a pass
+  /// ended. Whole passes may lie between two looks.
   uint64_t scrub_passes = 0;
   uint64_t scrubbed_bytes = 0;
+  uint64_t scrubbed_before_pass = 0;
 };
 
 /// The context for checking one store: its components, the rules, and what earlier checks have recorded.

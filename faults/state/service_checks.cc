@@ -78,8 +78,9 @@ void CheckPolicy(const Inspection& at) {
 void CheckScrub(const Inspection& at) {
   const Scrubber::Progress& files = at.layers.services.scrubber_.files_;
   const uint64_t passes_before = std::exchange(at.process.scrub_passes, files.passes);
+  const uint64_t seen_bytes = std::exchange(at.process.scrubbed_bytes, files.bytes);
   if (files.passes == passes_before) return;
-  const uint64_t bytes_before = std::exchange(at.process.scrubbed_bytes, files.bytes);
+  const uint64_t bytes_before = std::exchange(at.process.scrubbed_before_pass, seen_bytes);
   if (passes_before > 0) at.rules.ClaimedAtLeast("scrubbed-bytes", files.bytes, bytes_before + 1);
 }
 

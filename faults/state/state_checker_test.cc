@@ -251,9 +251,21 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: a write that a backup's pin wou
 
 TEST_CASE_FIXTURE(InspectedStore, "StateChecker: a pass of the scrub that has read nothing") {
   Scrubber::Progress& files = services().scrubber_.files_;
-  files.passes = 1;
-  CHECK(After([&] { ++files.passes, ++files.bytes; }).empty());
-  CHECK(With(files.passes, files.passes + 1) == "state-claimed/scrubbed-bytes");
+  ClusterOracle oracle(ClocksOf(world));
+  StateChecker checker(world, oracle, &ledger());
+  checker.Watch(kStore);
+  const auto look = [&](uint64_t passes, uint64_t bytes) {
+    files.passes = passes;
+    files.bytes = bytes;
+    checker.LookAtEverything();
+    return Signature(oracle);
+  };
+  // The first look comes when the second pass has read its last file.
+  CHECK(look(1, 200).empty());
+  CHECK(look(2, 200).empty());
+  CHECK(look(2, 300).empty());
+  CHECK(look(3, 300).empty());
+  CHECK(look(4, 300) == "state-claimed/scrubbed-bytes");
 }
 
 TEST_CASE_FIXTURE(InspectedStore, "StateChecker: what a directory must keep") {
