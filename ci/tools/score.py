@@ -7,6 +7,12 @@ from common import say
 LAST_LINE = re.compile(r"(\d+) passed, (\d+) failed(?:, (\d+) skipped)?")
 
 
+def failed_checks(lines: list[str]) -> list[str]:
+    """The complaints with which Score.finish() has ended these lines. There are none if the lines end otherwise."""
+    counts = LAST_LINE.fullmatch(lines[-1]) if lines else None
+    return [line.removeprefix("FAILED ") for line in lines[-1 - int(counts[2]):-1]] if counts else []
+
+
 class Score:
     def __init__(self, may_skip: bool) -> None:
         self.may_skip = may_skip
@@ -34,7 +40,7 @@ class Score:
             return self.add(False, f"{name}: exit {exit_code}: {lines[-1] if lines else 'no output'}")
         self.passed += int(counts[1])
         self.skipped += int(counts[3] or 0)
-        self.failures += [line.removeprefix("FAILED ") for line in lines[-1 - int(counts[2]):-1]]
+        self.failures += failed_checks(lines)
 
     def last_line(self) -> str:
         return f"{self.passed} passed, {len(self.failures)} failed" + (f", {self.skipped} skipped" if self.skipped else "")

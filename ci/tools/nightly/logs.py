@@ -7,7 +7,7 @@ import subprocess
 from collections.abc import Iterable, Sequence
 
 from common import BUILD, ROOT, Failure, say, start, stop
-from score import LAST_LINE
+from score import failed_checks
 
 FOLDER = BUILD / "nightly"
 # How the stages' programs announce a failure before they end. A campaign prints "(known) FAILED" for one that is excused.
@@ -64,8 +64,8 @@ def verdict(process: subprocess.Popen[bytes], log: str, quoted: int = 25) -> str
     lines = full_lines(log)
     last = lines[-1] if lines else "no output"
     if code != 0:
-        if (counts := LAST_LINE.fullmatch(last)) and 0 < int(counts[2]) < len(lines):
-            last = f"{lines[-1 - int(counts[2])].removeprefix('FAILED ')}; {last}"
+        if failed := failed_checks(lines):
+            last = f"{failed[0]}; {last}"
         raise Failure(f"{last} (exit {code})\n" + "\n".join(lines[-quoted:]))
     return last
 
