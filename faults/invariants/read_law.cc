@@ -22,8 +22,7 @@ std::string ReadLaw::Check(StoreId store, RegionId region, ReadArrival came, Log
   if (applied < came.acknowledged) {
     return fmt::format(
         "region {}: store {} answers a read from the state as of {}; when it came, a leader had applied {} and may "
-        "have "
-        "acknowledged it",
+        "have acknowledged it",
         region.value(), store.value(), applied.value(), came.acknowledged.value());
   }
   if (Arrival(store, region).confirmations > came.confirmations) return "";
