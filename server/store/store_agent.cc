@@ -419,9 +419,8 @@ void StoreAgent::Obey(const Instruction& instruction) {
   }
   const Step& step = instruction.step;
   ORRERY_PROBE(parts_.runtime.probes, "server.agent.instructed");
-  const std::string what = fmt::format("{} {}.{} {}", peer->term().value(), instruction.epoch.version,
-                                       instruction.epoch.conf_version, ToString(step));
-  if (std::exchange(logged_steps_[instruction.region], what) != what) {
+  const LoggedStep logged{.term = peer->term(), .epoch = instruction.epoch, .step = step};
+  if (std::exchange(logged_steps_[instruction.region], logged) != logged) {
     ORRERY_LOG(parts_.runtime.log, LogLevel::kInfo, "placement", "{}: {}", ToString(peer->region()), ToString(step));
   }
   if (step.kind == Step::Kind::kSplit) return Split(instruction.region, step.keys, {});

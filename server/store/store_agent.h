@@ -3,7 +3,6 @@
 #include <map>
 #include <set>
 #include <span>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -83,6 +82,13 @@ class StoreAgent {
     uint64_t estimate = 0;
     Instant at;  ///< Its end.
   };
+  struct LoggedStep {
+    Term term;
+    RegionEpoch epoch;
+    Step step;
+
+    friend bool operator==(const LoggedStep&, const LoggedStep&) = default;
+  };
 
   void Run();
   bool Register();
@@ -110,7 +116,7 @@ class StoreAgent {
   OrphanRemover orphans_;
   std::map<RegionId, LastReport> reported_;
   /// The last instruction that was logged for each region. The placement driver repeats it until it is carried out.
-  std::map<RegionId, std::string> logged_steps_;
+  std::map<RegionId, LoggedStep> logged_steps_;
   std::set<RegionId> at_work_;  ///< What the jobs are about: one for a region at a time.
   /// By region and limit: when the region last proved to be below that limit, or to hold a single key.
   std::map<std::pair<RegionId, uint64_t>, Weighing> left_whole_;

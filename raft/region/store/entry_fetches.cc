@@ -1,6 +1,8 @@
 #include "raft/region/store/entry_fetches.h"
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "raft/region/peer.h"
 #include "runtime/base/probe.h"
@@ -24,13 +26,13 @@ EntryFetches::EntryFetches(Runtime& runtime, const RegionOptions& options, Fetch
 
 /// If several followers need the entries, the one with the shortest queue sets the pace.
 void EntryFetches::Add(const Peer& leader, const OldEntries::Wish& wish) {
+  const std::vector<RegionMember>& members = leader.region().members;
   StoreId to;
   for (const raft::Progress& follower : leader.raft().progress()) {
     if (follower.next != wish.begin || follower.peer == leader.id()) continue;
-    for (const RegionMember& member : leader.region().members) {
-      if (member.peer != follower.peer) continue;
-      if (!to.valid() || QueuedBytes(member.life.store) < QueuedBytes(to)) to = member.life.store;
-    }
+    const auto member = std::ranges::find(members, follower.peer, &RegionMember::peer);
+    if (member == members.end()) continue;
+    if (!to.valid() || QueuedBytes(member->life.store) < QueuedBytes(to)) to = member->life.store;
   }
   receivers_[to].waiting.push_back({leader.region_id(), wish});
 }
