@@ -18,6 +18,14 @@ namespace {
 constexpr uint64_t kQuietRegions = 4;
 constexpr size_t kLoggedValueBytes = 32 << 10;
 
+void SplitAt(Cluster& cluster, ByteView key, RegionId new_region) {
+  REQUIRE(cluster.Run([&](KvClient&, AdminClient& admin) {
+    const Deadline deadline = Deadline::After(cluster.Now(), seconds(30));
+    REQUIRE(admin.Split(RowKey(KeyMode::kRaw, Keyspace(), key), new_region, deadline).ok());
+  }));
+  cluster.world().RunFor(seconds(2));
+}
+
 /// Has the regions "a" to "d" and "hot", and one store that is down.
 struct Outage {
   explicit Outage(uint64_t room_bytes)
@@ -28,13 +36,7 @@ struct Outage {
                  }}) {
     REQUIRE(cluster.Initialise().ok());
     uint64_t id = 10;
-    for (const char* key : {"b", "c", "d", "hot"}) {
-      REQUIRE(cluster.Run([&](KvClient&, AdminClient& admin) {
-        const Deadline deadline = Deadline::After(cluster.Now(), seconds(30));
-        REQUIRE(admin.Split(RowKey(KeyMode::kRaw, Keyspace(), key), RegionId(id++), deadline).ok());
-      }));
-      cluster.world().RunFor(seconds(2));
-    }
+    for (const char* key : {"b", "c", "d", "hot"}) SplitAt(cluster, key, RegionId(id++));
     cluster.Crash(StoreId(3));
     for (const char* key : {"a", "b", "c", "d"}) {
       for (int write = 0; write < 20; ++write) REQUIRE(cluster.Put(key, std::to_string(write)).ok());
@@ -82,13 +84,7 @@ TEST_CASE("Log room: many regions that catch up over a thin link read their entr
   }});
   REQUIRE(cluster.Initialise().ok());
   const auto key_of = [](uint64_t region) { return std::to_string(100 + region); };
-  for (uint64_t region = 1; region < kRegions; ++region) {
-    REQUIRE(cluster.Run([&](KvClient&, AdminClient& admin) {
-      const Deadline deadline = Deadline::After(cluster.Now(), seconds(30));
-      REQUIRE(admin.Split(RowKey(KeyMode::kRaw, Keyspace(), key_of(region)), RegionId(10 + region), deadline).ok());
-    }));
-    cluster.world().RunFor(seconds(1));
-  }
+  for (uint64_t region = 1; region < kRegions; ++region) SplitAt(cluster, key_of(region), RegionId(10 + region));
   cluster.Crash(StoreId(3));
   // Each write fills an append.
   for (uint64_t write = 0; write < kRegions * kWritesPerRegion; ++write) {
