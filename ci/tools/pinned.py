@@ -49,8 +49,11 @@ def from_conda_forge(entry: str) -> pathlib.Path | None:
 def from_distribution(*packages: str) -> pathlib.Path:
     """The folder into which these packages of the system's distribution are unpacked. No service of theirs is started."""
     folder = _folder_of(packages[0], list(packages))
-    _install_once(folder, [["apt-get", "download", *packages],
-                           ["sh", "-ec", 'for package in *.deb; do dpkg-deb --extract "$package" root; rm "$package"; done']])
+    unpack = 'for package in *.deb; do dpkg-deb --extract "$package" root; rm "$package"; done'
+    try:
+        _install_once(folder, [["apt-get", "download", *packages], ["sh", "-ec", unpack]])
+    except Failure as failure:
+        raise Failure(f"{failure} (`apt-get update` may help)") from failure
     return folder / "root"
 
 
