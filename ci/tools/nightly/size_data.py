@@ -23,6 +23,7 @@ REDIS_VALUE_BYTES = 100
 ROWS_PER_BATCH = 100_000
 KEYS_PER_MSET = 1000
 WRITES_PER_ROUND = 200
+NARROW_KEYS = 10_000  # These take at most 10 MB, which is a small part of a region.
 ONE_LINE = bytes.maketrans(b"\t\n\r", b"tnr")
 PRINTABLE = bytes(33 + byte % 94 for byte in range(256))
 
@@ -162,10 +163,11 @@ class SteadyLoad:
     def __init__(self, raw: RawRows, redis: RedisKeys, draw: random.Random) -> None:
         self.raw, self.redis = raw, redis
         self.rounds = 0
-        self.raw_rows_per_round = WRITES_PER_ROUND
+        self._raw_rows_per_round = WRITES_PER_ROUND
         self.changes: dict[str, str] = {}  # All Redis keys that it has written, with their values.
         self._draw = draw
         self._loaded_rows, self._loaded_keys = raw.count, redis.count
+        self._is_narrow = False
         self._written = 0
         self._last_round: int | None = None  # It pauses after this round. None: it goes on.
         self._has_ended = False
@@ -186,6 +188,18 @@ class SteadyLoad:
         """Does not wait. A pause must follow."""
         with self._in_round:
             self._last_round = self.rounds + rounds
+
+    @contextlib.contextmanager
+    def narrowed(self, raw_rows_per_round: int = WRITES_PER_ROUND) -> Iterator[None]:
+        """Keeps the writes of each round close together, at a new random place each time.
+
+        A request makes one log entry in each region that it touches, and a transaction over several regions also writes locks.
+        With scattered writes, a store that misses the same rounds would have more to catch up with in a larger cluster."""
+        with self._in_round:
+            self._is_narrow, self._raw_rows_per_round = True, raw_rows_per_round
+        yield
+        with self._in_round:
+            self._is_narrow, self._raw_rows_per_round = False, WRITES_PER_ROUND
 
     def await_round(self, number: int) -> None:
         def has_come() -> bool:
@@ -209,12 +223,13 @@ class SteadyLoad:
             began = time.monotonic()
             with self._in_round:
                 if self.rounds != self._last_round:
-                    self.raw.write(self._draw, self._places(self._loaded_rows, self.raw_rows_per_round))
+                    self.raw.write(self._draw, self._places(self._loaded_rows, self._raw_rows_per_round))
                     pairs = self.redis.write(self._draw, self._places(self._loaded_keys, WRITES_PER_ROUND))
                     self.changes.update((key.decode(), value.decode()) for key, value in pairs)
                     self.rounds += 1
             time.sleep(max(0.01, began + 1 - time.monotonic()))
 
     def _places(self, loaded: int, count: int) -> list[tuple[int, int]]:
+        numbers = range(self._draw.randrange(loaded), loaded)[:NARROW_KEYS] if self._is_narrow else range(loaded)
         self._written += count
-        return [(self._draw.randrange(loaded), self._written - at) for at in range(count)]
+        return [(self._draw.choice(numbers), self._written - at) for at in range(count)]

@@ -16,7 +16,6 @@ from nightly.size_data import (
     RAW_VALUE_BYTES,
     REDIS_VALUE_BYTES,
     STALL_SECONDS,
-    WRITES_PER_ROUND,
     RawRows,
     RedisKeys,
     SteadyLoad,
@@ -164,11 +163,12 @@ class SizeRun:
 
     def _restart(self, load: SteadyLoad) -> None:
         self._begin("a kill and restart")
-        load.pause_after(6)
-        load.await_round(load.rounds + 3)
-        self._stop(VICTIM, kill=True)
-        with load.paused():
-            self._start_again("restart")
+        with load.narrowed():
+            load.pause_after(6)
+            load.await_round(load.rounds + 3)
+            self._stop(VICTIM, kill=True)
+            with load.paused():
+                self._start_again("restart")
 
     def _outage(self, load: SteadyLoad) -> None:
         def snapshots() -> int:
@@ -178,9 +178,7 @@ class SizeRun:
         self._stop(VICTIM, kill=True)
         before = snapshots()
         load.pause_after(self._waits.outage)
-        load.raw_rows_per_round = OUTAGE_ROWS_PER_ROUND
-        with load.paused():
-            load.raw_rows_per_round = WRITES_PER_ROUND
+        with load.narrowed(OUTAGE_ROWS_PER_ROUND), load.paused():
             self._start_again("outage")
         self._figures["outage: snapshots"] = snapshots() - before
 
