@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <ranges>
 #include <tuple>
 
 #include "api/methods.h"
@@ -31,6 +32,8 @@ constexpr Duration kSurveyTimeout = milliseconds(50);
 constexpr Duration kQueryTimeout = milliseconds(500);
 constexpr Duration kCutOffAfter = seconds(3);
 constexpr size_t kAnswersMax = 1024;
+/// Bounds the calls of AskAny where the other stores serve no Redis clients.
+constexpr ptrdiff_t kDoubtfulStoresMax = 3;
 
 /// Whether the store itself has answered, perhaps with an error.
 bool IsStoresAnswer(const Status& outcome) {
@@ -123,13 +126,17 @@ void RedisRoster::Probe(NodeId store) {
   }
 }
 
+/// Every query begins with this, because a store serves clients as soon as it has joined.
+void RedisRoster::AddNewStores() {
+  for (const auto& [node, address] : runtime_.addresses.all()) {
+    if (node == self_ || IsClientNode(node) || peers_[node].prober.running()) continue;
+    peers_[node].prober = runtime_.domain.Spawn({"redis: probe", node.value()}, [this, store = node] { Probe(store); });
+  }
+}
+
 void RedisRoster::Watch() {
   while (true) {
-    for (const auto& [node, address] : runtime_.addresses.all()) {
-      if (node == self_ || IsClientNode(node) || peers_[node].prober.running()) continue;
-      peers_[node].prober =
-          runtime_.domain.Spawn({"redis: probe", node.value()}, [this, store = node] { Probe(store); });
-    }
+    AddNewStores();
     runtime_.scheduler.SleepFor(kProbePause);
     const auto reached = std::ranges::count_if(peers_, [](const auto& peer) { return peer.second.reachable; });
     const bool has_majority = 2 * (static_cast<size_t>(reached) + 1) > peers_.size() + 1;
@@ -214,6 +221,7 @@ void RedisRoster::AnnouncePrimary() {
 }
 
 std::vector<RedisStore> RedisRoster::Survey() {
+  AddNewStores();
   const Deadline deadline = Deadline::After(runtime_.clock.Now(), kSurveyTimeout);
   std::vector<std::pair<NodeId, PendingCall>> calls;
   for (const auto& [node, peer] : peers_) {
@@ -229,6 +237,7 @@ std::vector<RedisStore> RedisRoster::Survey() {
 }
 
 RedisRoster::Replies RedisRoster::AskAll(ByteView query, RedisReach reach) {
+  AddNewStores();
   const RedisStore own = OwnStore();
   const Deadline deadline = Deadline::After(runtime_.clock.Now(), kQueryTimeout);
   std::vector<std::pair<NodeId, PendingCall>> calls;
@@ -253,9 +262,21 @@ Result<Bytes> RedisRoster::Ask(NodeId store, ByteView query) {
   return reply;
 }
 
+/// A store that is not known to be up may be so all the same, because the last probe is up to a pause old. The first
+/// probes of a new store are refused until the placement driver has admitted it.
 void RedisRoster::AskAny(ByteView query) {
+  AddNewStores();
+  std::vector<NodeId> doubtful;
   for (const auto& [node, peer] : peers_) {
-    if (peer.store && peer.store->up && !peer.silent && Ask(node, query).ok()) return;
+    if (peer.silent) continue;
+    if (!peer.store || !peer.store->up) {
+      doubtful.push_back(node);
+    } else if (Ask(node, query).ok()) {
+      return;
+    }
+  }
+  for (const NodeId node : doubtful | std::views::take(kDoubtfulStoresMax)) {
+    if (Ask(node, query).ok()) return;
   }
 }
 

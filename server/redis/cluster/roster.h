@@ -67,7 +67,8 @@ class RedisRoster {
   /// 0.5 s.
   Replies AskAll(ByteView query, RedisReach reach = RedisReach::kCluster);
   Result<Bytes> Ask(NodeId store, ByteView query);
-  /// Sends the query to one other store that is up, if there is one. Suspends.
+  /// Sends the query to the other stores that are known to be up, and then to a few others, until one accepts it.
+  /// Suspends.
   void AskAny(ByteView query);
   /// Answers a query of another store. Does not suspend.
   void Receive(NodeId from, Bytes query, Responder responder);
@@ -88,6 +89,7 @@ class RedisRoster {
   Status RecordStatus(NodeId from, ByteView status);
   void RecordProbe(NodeId store, const RpcReply& reply);
   void Probe(NodeId store);
+  void AddNewStores();
   void Watch();
   bool IsCutOff() const;
   uint64_t Precedence() const;

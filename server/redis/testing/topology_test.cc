@@ -5,6 +5,7 @@
 #include "api/protocol/resp/redis_visit.h"
 #include "client/pd_client.h"
 #include "client/testing/fake_store.h"
+#include "runtime/address_book.h"
 #include "runtime/clock.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/rpc/rpc_client.h"
@@ -78,6 +79,20 @@ class Servers {
   }
   ~Servers() {
     Run([this](Runtime&, Deadline) { visits_.clear(); });
+  }
+
+  /// Starts server 5, which learns the addresses of the other servers only after it has begun to serve.
+  void Join() {
+    const NodeId id(5);
+    const std::vector others{NodeId(2), NodeId(3), NodeId(4)};
+    const auto make = [=](Runtime& runtime) {
+      for (const NodeId other : others) runtime.addresses.Remove(other);
+      return std::make_unique<ServerNode>(runtime, id, false);
+    };
+    world.AddNode(id, make, {.has_engine = false});
+    world.Boot(id);
+    world.RunFor(milliseconds(10));
+    for (const NodeId other : others) world.RuntimeOf(id).addresses.Set(other, world.NameOf(other) + ":7000");
   }
 
   /// Connection 30 is one to server 3, and 31 another.
@@ -259,6 +274,28 @@ TEST_CASE("Redis cursors: one is found at the store that made it, although the s
   servers.world.Restart(NodeId(2), sim::CrashKind::kProcessKill);
   servers.world.RunFor(seconds(5));
   CHECK(servers.Text(30, {"SCAN", cursor}) == "[0 [b c]]");
+}
+
+TEST_CASE("Redis topology: a store that has just joined reaches the others with its first command") {
+  Servers servers;
+  CHECK(servers.Text(40, {"MSET", "a", "1", "b", "2", "c", "3"}) == "OK");
+  const Bytes earlier = servers.Ask(40, {"SCAN", "0", "COUNT", "1"}).parts.at(0).text;
+  servers.Ask(31, {"SUBSCRIBE", "news"});
+  servers.Join();
+  SUBCASE("its cursor outlives it") {
+    const Bytes cursor = servers.Ask(50, {"SCAN", "0", "COUNT", "1"}).parts.at(0).text;
+    servers.world.Crash(NodeId(5), sim::CrashKind::kProcessKill);
+    CHECK(servers.Text(30, {"SCAN", cursor}) == "[0 [b c]]");
+  }
+  SUBCASE("it finds their cursors") {
+    CHECK(servers.Text(50, {"SCAN", earlier}) == "[0 [b c]]");
+  }
+  SUBCASE("it counts their subscribers") {
+    CHECK(servers.Text(50, {"PUBSUB", "NUMSUB", "news"}) == "[news 1]");
+  }
+  SUBCASE("it names their primary") {
+    CHECK(servers.Primary(50) == servers.Address(2));
+  }
 }
 
 constexpr int kNodeKeys = 60;
