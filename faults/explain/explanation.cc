@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <ranges>
 #include <sstream>
 
 #include "faults/explain/excerpt.h"
@@ -25,6 +26,8 @@ constexpr size_t kUnknownOutcomesMax = 10;
 constexpr size_t kSyncedLossesMax = 8;
 constexpr size_t kRepeatedWarningsMax = 4;
 constexpr int64_t kRepeatedWarningsNanos = 30'000'000'000;
+constexpr size_t kFailedCallsMax = 4;
+constexpr int64_t kFailedCallsNanos = 5'000'000'000;
 constexpr size_t kLongKeyBytes = 100;
 constexpr size_t kSimilarKeysMax = 8;
 
@@ -248,10 +251,30 @@ class Explainer {
     for (const size_t i : chosen) AddEvent(i, i == timeline_.anomaly || i == timeline_.violation ? ">>" : "");
     AddOwners(chosen);
     if (!options_.asked.empty()) return;
+    if (!timeline_.is_stall) AddFailedCalls(chosen, pivot);
     text_ += fmt::format(
         "\nMore: {0} [--key KEY | --txn START_TS | --region ID] [--lines N] [--full]\n"
         "Debug: {0} --break-at {1}\n",
         options_.command, timeline_.events[pivot].event);
+  }
+
+  /// A wrong answer often follows from a call between stores that failed, and that names none of the witness's keys.
+  /// Shows the last of each store, method and error.
+  void AddFailedCalls(const std::vector<size_t>& chosen, size_t pivot) {
+    std::set<uint64_t> stores;
+    for (const size_t i : chosen) stores.merge(StoresIn(timeline_.events[i].lane + " " + timeline_.events[i].text));
+    const int64_t from_nanos = timeline_.events[pivot].time_nanos - kFailedCallsNanos;
+    std::set<std::string> kinds;
+    std::vector<size_t> calls;
+    for (size_t i = pivot; i-- > 0 && timeline_.events[i].time_nanos >= from_nanos && calls.size() < kFailedCallsMax;) {
+      const TimelineEvent& event = timeline_.events[i];
+      if (event.kind != "no_reply" || !event.lane.starts_with("node")) continue;
+      if (!std::ranges::includes(stores, StoresIn(event.lane)) || std::ranges::binary_search(chosen, i)) continue;
+      const std::string method = event.text.substr(0, event.text.find(" store "));
+      if (kinds.insert(event.lane + method + event.text.substr(event.text.rfind(" -> "))).second) calls.push_back(i);
+    }
+    if (!calls.empty()) text_ += "\nThe last calls that these stores made in vain, which may be unrelated:\n";
+    for (const size_t i : calls | std::views::reverse) AddEvent(i);
   }
 
   /// Says whose the transactions are that changed something in the excerpt.

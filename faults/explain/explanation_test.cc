@@ -204,6 +204,21 @@ TEST_CASE("Explain: a stall comes with the warnings that any store has been repe
   CHECK(Shows(Explain(timeline, {}), "30 seconds:\n  2x node2 warn snapshot: region 3: timed out\n\n"));
 }
 
+TEST_CASE("Explain: a wrong answer comes with the last failed calls of the stores in its history") {
+  Timeline timeline{.words = "region 7 is misplaced"};
+  timeline.events = ParseTrace(
+      "1.0 4 node1/boot1 log debug client: done Admit store 2 9B -> failed \"old\"\n"
+      "7.0 5 node1/boot1 log debug client: done redis: tell store 2 48B -> failed \"BUSY\"\n"
+      "7.1 6 node1/boot1 log debug client: done redis: tell store 3 48B -> failed \"BUSY\"\n"
+      "7.2 7 node4/boot1 log debug client: done Admit store 2 9B -> failed \"elsewhere\"\n"
+      "8.0 8 node1/boot1 leader region 7 term 2 peer 1\n"
+      "9.0 20 invariant violation x\n");
+  MarkWitness(timeline, 0);
+  const Result<std::string> text = Explain(timeline, {});
+  CHECK(Shows(text, "redis: tell store 3"));
+  for (const char* other : {"redis: tell store 2", "\"old\"", "elsewhere"}) CHECK_FALSE(Shows(text, other));
+}
+
 TEST_CASE("Explain: the history of a region follows its parent only until the split") {
   Timeline timeline{.words = "region 7 is misplaced"};
   timeline.events = ParseTrace(
