@@ -1,5 +1,7 @@
 #include "faults/state/state_checker.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <vector>
 
@@ -26,7 +28,11 @@ constexpr uint64_t kVisitsPerRebuild = 64;
 class StateChecker::State {
  public:
   State(sim::World& world, ViolationSink report, PromiseLedger* ledger)
-      : world_(world), rules_(std::move(report)), ledger_(ledger) {}
+      : world_(world),
+        rules_([this, report = std::move(report)](std::string invariant, const std::string& words, std::string kind) {
+          report(std::move(invariant), words + DescribeEarlierLooks(), std::move(kind));
+        }),
+        ledger_(ledger) {}
 
   void Watch(StoreId store) { processes_.try_emplace(store); }
   void OnHealed() { is_healed_ = true; }
@@ -62,11 +68,13 @@ class StateChecker::State {
       if (has_started) {
         process.history = {};
         process.leases = {};
+        process.first_look = process.last_full_look = world_.events();
         // A lease may count on what this store has promised before, and ends soon.
         for (auto& [other, its] : processes_) its.has_news_of_followers = true;
       }
       PromiseLedger* const ledger = layers->data.store().parts().observer == nullptr ? nullptr : ledger_;
       if (ledger == nullptr) AssumeAdopted();
+      looking_at_ = store;
       Check({store, *layers, rules_, cluster_, process.history, world_, ledger, layers_of}, process,
             at_everything || has_started);
     }
@@ -80,10 +88,20 @@ class StateChecker::State {
     bool has_news_of_followers = false;
     size_t visit_credit = 0;
     uint64_t visits = 0;
+    uint64_t first_look = 0;      ///< The event after which this boot was first checked.
+    uint64_t last_full_look = 0;  ///< The last event after which all checks ran.
     ProcessHistory history;
     EtcdLeaseWatch leases;
     RedisCacheWatch redis_caches;
   };
+
+  /// Tells a reader of the witness what the checks cannot have seen, and since when the state may have been wrong.
+  std::string DescribeEarlierLooks() const {
+    const Process& process = processes_.at(looking_at_);
+    if (process.first_look == world_.events()) return "\nThis process had not been checked before.";
+    return fmt::format("\nThe checks of this process began at event {}, and all of them last held at event {}.",
+                       process.first_look, process.last_full_look);
+  }
 
   /// Nothing unless the store serves.
   std::optional<NodeLayers> LayersOfStore(StoreId store) {
@@ -143,6 +161,7 @@ class StateChecker::State {
     CheckPlacementIndex(at);
     CheckEtcdAttachments(at);
     if (is_healed_) CheckProgress(at);
+    process.last_full_look = world_.events();
   }
 
   sim::World& world_;
@@ -150,6 +169,7 @@ class StateChecker::State {
   PromiseLedger* ledger_;
   bool is_healed_ = false;
   uint64_t looked_at_event_ = 0;
+  StoreId looking_at_;
   ClusterHistory cluster_;
   std::map<StoreId, Process> processes_;
 };

@@ -268,6 +268,24 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: a pass of the scrub that has re
   CHECK(look(4, 300) == "state-claimed/scrubbed-bytes");
 }
 
+TEST_CASE_FIXTURE(InspectedStore, "StateChecker: the witness says when the process was checked before") {
+  ClusterOracle oracle(ClocksOf(world));
+  StateChecker checker(world, oracle, &ledger());
+  checker.Watch(kStore);
+  const auto look_later = [&] {
+    world.RunFor(seconds(1));
+    checker.LookAtEverything();
+    return std::to_string(world.events());
+  };
+  const std::string first = look_later();
+  const std::string last_good = look_later();
+  world.RunFor(seconds(1));
+  machine().garbage_.safe = Timestamp(kHuge);
+  checker.LookAtEverything();
+  CHECK(first != last_good);
+  CHECK(oracle.verdict().words.ends_with("event " + first + ", and all of them last held at event " + last_good + "."));
+}
+
 TEST_CASE_FIXTURE(InspectedStore, "StateChecker: what a directory must keep") {
   CHECK(With(data().directory().ident_.format, kFirstClusterVersion) == "state-claimed/prepared-version");
 
