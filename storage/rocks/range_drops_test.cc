@@ -122,6 +122,24 @@ TEST_CASE("Drop: the rows vanish at once, and their space returns without a dele
   }
 }
 
+TEST_CASE("Drop: the last reader of the dropped tables leaves their deletion to a background job") {
+  SimHarness harness(Random(1), SmallTables());
+  harness.Run([&](Runtime& runtime, Engine& engine) {
+    const auto count_files = [&] { return harness.disk().List(SmallTables().folder).value().size(); };
+    Fill(runtime, engine);
+    REQUIRE(DropMiddle(runtime, engine).ok());
+    std::unique_ptr<EngineIterator> kept = engine.NewIterator({kFamily, {}, KeyOf(kFirst)});
+    kept->SeekToLast();  // A backward walk keeps its iterator of RocksDB between portions.
+    AwaitDrops(runtime, engine);
+    runtime.scheduler.SleepFor(seconds(1));
+    const size_t files = count_files();
+    kept.reset();
+    CHECK(count_files() == files);
+    runtime.scheduler.SleepFor(seconds(1));
+    CHECK(count_files() < files);
+  });
+}
+
 TEST_CASE("Drop: after a crash at any disk operation all rows are there or none, and later rows stay") {
   for (const bool has_journal : {false, true}) {
     uint64_t operations = 0;
@@ -199,6 +217,27 @@ TEST_CASE("Drop: an import replaces the tables of its range, and deletes rows on
       CHECK((Figure(engine, "written_rows") - written < 10) == !has_reader);
       if (has_reader) CHECK(CountRows(*earlier) == kRows);
     });
+  }
+}
+
+TEST_CASE("Drop: an abandoned import leaves the deletion of its files to a job, or to the close") {
+  for (const bool closes_at_once : {false, true}) {
+    CAPTURE(closes_at_once);
+    SimHarness harness(Random(1), SmallTables());
+    const auto count_files = [&] { return harness.disk().List(SmallTables().folder + ".import").value().size(); };
+    harness.Run([&](Runtime& runtime, Engine& engine) {
+      ModelEngine source;
+      source.families()[static_cast<size_t>(kFamily)][KeyOf(kRows / 2)] = "new";
+      RangeExport rows(source.TakeSnapshot(), {Middle()}, {.chunk_bytes = 2000});
+      auto import = engine.BeginImport("r", std::vector{Middle()}).value();
+      REQUIRE(import->AddChunk(*rows.NextChunk().value()).ok());
+      import.reset();
+      CHECK(count_files() == 1);
+      if (closes_at_once) return;
+      runtime.scheduler.SleepFor(seconds(1));
+      CHECK(count_files() == 0);
+    });
+    CHECK(count_files() == 0);
   }
 }
 

@@ -71,6 +71,7 @@ RocksCore::~RocksCore() {
   watch.Reset();
   compaction_pause.Reset();
   synced_writer.Reset();
+  abandoned_files.Stop();
   ORRERY_ASSERT(open_snapshots == 0);
   ORRERY_ASSERT(open_iterators == 0);
   ORRERY_ASSERT(imports.empty());
@@ -82,6 +83,7 @@ RocksCore::~RocksCore() {
     }
     db->Close().PermitUncheckedError();  // Everything promised is synced; a failing close loses nothing.
     db.reset();
+    abandoned_files.Finish();
     block_cache.reset();
     env.reset();
     paced_env.reset();

@@ -21,6 +21,7 @@
 #include "storage/engine_options.h"
 #include "storage/rocks/blob_files.h"
 #include "storage/rocks/compaction_guard.h"
+#include "storage/rocks/file_remover.h"
 #include "storage/rocks/job_errors.h"
 #include "storage/rocks/manifest_guard.h"
 #include "storage/rocks/observed_rows.h"
@@ -153,6 +154,7 @@ struct RocksCore {
   std::atomic<int> open_iterators = 0;
   std::set<Bytes> imports;  ///< Keys of the unfinished ones.
   uint64_t staged_files = 0;
+  FileRemover abandoned_files{*this};                ///< Those of imports that ended before their point of no return.
   std::shared_ptr<const rocksdb::Snapshot> present;  ///< Null until it is needed, after every change.
   ObservedRows observed;
   ReadCaches caches{options.block_cache_bytes};

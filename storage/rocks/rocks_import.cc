@@ -198,10 +198,10 @@ RocksImport::RocksImport(RocksCore& core, Bytes import_key, std::span<const KeyR
       file_bytes_max_(std::min(core.options.file_bytes, core.options.import_table_bytes)) {}
 
 RocksImport::~RocksImport() {
-  core_.Inline([&] {
-    writer_.reset();
-    if (!committed_) RemoveStaged(core_, files_);
-  });
+  core_.Inline([&] { writer_.reset(); });
+  if (!committed_) {
+    for (const PendingImport::File& file : files_) core_.abandoned_files.Add(RocksPath(core_, file.name));
+  }
   core_.imports.erase(import_key_);
 }
 

@@ -68,7 +68,7 @@ void PinDeterminism(rocksdb::DBOptions& db) {
   db.enable_pipelined_write = false;
   db.skip_stats_update_on_db_open = true;
   db.table_cache_numshardbits = 0;
-  db.avoid_unnecessary_blocking_io = false;  // Its purge jobs cannot be withdrawn at Close.
+  db.avoid_unnecessary_blocking_io = false;  // Only iterators need that: see WalkOptions.
 }
 
 /// What decides which bytes survive. See docs/internals/decisions/0002-wal-recovery-mode.md.
@@ -198,6 +198,9 @@ rocksdb::ReadOptions WalkOptions() {
   DisableAutomaticReadaheadSize(read);
   read.ignore_range_deletions = true;
   read.total_order_seek = true;
+  // An iterator may be the last user of tables that are no longer needed. Deleting them would stop the event loop for
+  // seconds on a file system that discards freed blocks.
+  read.background_purge_on_iterator_cleanup = true;
   return read;
 }
 
