@@ -100,7 +100,8 @@ RocksHost* NodeBoot::MakeRocks(WorldCore& core, SimNode& machine) {
       .now = [&machine] { return machine.MonotonicNow(); },
       .wall_now = [&machine] { return machine.clock().WallAt(machine.turn_now()); },
       .log = &log,
-      .is_in_page_cache = [this] { return probes.Buggify("sim.page_cache.hit", kPageCacheHitProbability); }});
+      .is_in_page_cache = [this] { return probes.Buggify("sim.page_cache.hit", kPageCacheHitProbability); },
+      .is_on_loop = [&machine] { return machine.in_turn(); }});
   host->set_engine_wrapper(core.engine_wrapper);
   engine = host.get();
   rocks = std::move(host);

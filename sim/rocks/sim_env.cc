@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "sim/disk/sim_disk.h"
 #include "sim/rocks/sim_clock.h"
@@ -26,7 +27,10 @@ SimEnv::SimEnv(const SimRocksOptions& options)
     : SimEnv(options, std::make_shared<SimFileSystem>(options.disk, options.is_in_page_cache)) {}
 
 SimEnv::SimEnv(const SimRocksOptions& options, const std::shared_ptr<SimFileSystem>& files)
-    : EnvWrapper(rocksdb::NewCompositeEnv(files)), files_(*files), random_(options.random.Split("rocks")) {
+    : EnvWrapper(rocksdb::NewCompositeEnv(files)),
+      files_(*files),
+      is_on_loop_(options.is_on_loop),
+      random_(options.random.Split("rocks")) {
   system_clock_ = std::make_shared<SimSystemClock>(options.disk, options.now, options.wall_now);
 }
 
@@ -42,6 +46,7 @@ SimEnv* SimEnv::Current() {
 void SimEnv::MakeCurrent() {
   ORRERY_ASSERT_THAT(current_env == nullptr, "a RocksScope is open already");
   current_env = this;
+  files_.holds_up_loop() = is_on_loop_ && is_on_loop_();
 }
 
 void SimEnv::EndCurrent() {
@@ -67,7 +72,9 @@ bool SimEnv::RunOneJob() {
     if (queue.empty() || choice-- > 0) continue;
     const Job job = queue.front();
     queue.pop_front();
+    const bool held_up_loop = std::exchange(files_.holds_up_loop(), false);  // A real job has a thread of its own.
     job.function(job.argument);
+    files_.holds_up_loop() = held_up_loop;
     return true;
   }
   ORRERY_UNREACHABLE("one head was counted");
@@ -110,6 +117,7 @@ void SimEnv::Schedule(void (*function)(void*), void* argument, Priority priority
 }
 
 int SimEnv::UnSchedule(void* tag, Priority priority) {
+  files_.holds_up_loop() = false;  // The engine is being closed, so its loop serves nobody.
   std::deque<Job>& queue = jobs_[priority];
   std::vector<Job> dropped;
   std::erase_if(queue, [&](const Job& job) {

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -82,6 +83,7 @@ class SimEnv final : public rocksdb::EnvWrapper {
   SimEnv(const SimRocksOptions& options, const std::shared_ptr<SimFileSystem>& files);
 
   SimFileSystem& files_;
+  const std::function<bool()> is_on_loop_;
   Random random_;
   std::array<std::deque<Job>, TOTAL> jobs_;
   uint64_t jobs_run_ = 0;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "runtime/base/assert.h"
 #include "sim/disk/sim_disk.h"
 #include "sim/disk/sim_file.h"
 
@@ -213,6 +214,7 @@ IOStatus SimFileSystem::GetChildren(const std::string& path, const IOOptions&, s
 }
 
 IOStatus SimFileSystem::DeleteFile(const std::string& path, const IOOptions&, IODebugContext*) {
+  ORRERY_ASSERT_THAT(!holds_up_loop_, "the event loop waits for the deletion of " + path);
   return alive() ? ToOpenStatus(disk_.Remove(Normal(path))) : Gone();
 }
 

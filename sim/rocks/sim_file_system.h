@@ -28,6 +28,8 @@ class SimFileSystem final : public rocksdb::FileSystem {
   SimFileSystem(SimDisk& disk, std::function<bool()> is_in_page_cache);
 
   PageCache& page_cache() { return page_cache_; }
+  /// While this is true, deleting a file fails an assertion. On a real disk that can take seconds.
+  bool& holds_up_loop() { return holds_up_loop_; }
 
   const char* Name() const override { return "OrrerySimFileSystem"; }
 
@@ -95,6 +97,7 @@ class SimFileSystem final : public rocksdb::FileSystem {
   const uint64_t life_;
   std::set<std::string> locks_;
   PageCache page_cache_;
+  bool holds_up_loop_ = false;
 };
 
 /// RocksDB's words for our status.

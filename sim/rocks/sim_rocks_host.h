@@ -23,6 +23,8 @@ struct SimRocksOptions {
   Log* log = nullptr;  ///< RocksDB's info log (kDebug), if enabled.
   /// Asked for each read that must not wait (NoWaitReads). Empty: the page cache never has it.
   std::function<bool()> is_in_page_cache = nullptr;
+  /// Whether the node's event loop is running, which must not delete files while its engine is open. Empty: never.
+  std::function<bool()> is_on_loop = nullptr;
 };
 
 /// What RocksDB stands on during one boot of a simulated node. Destroy it after every DB on it; the
