@@ -13,7 +13,7 @@ class RowObserver {
   /// Called in the event-loop iteration in which `batch` becomes visible, and at each earlier attempt that was refused
   /// as busy.
   virtual void OnWrite(const WriteBatch& batch) = 0;
-  /// Called when an import or a drop has replaced the rows of `range`.
+  /// Called when an import has replaced the rows of `range`. A drop adds no row, and is not shown.
   virtual void OnImport(const KeyRange& range) = 0;
   /// Called after OnWrite. Returns a new summary, or nullopt to keep the stored one. It is stored atomically with that
   /// batch or the next one that is accepted. The first call must return a summary.

@@ -37,7 +37,7 @@ class ObservedRows {
       });
     }
   }
-  /// Tells the observer that an import or a drop has replaced the rows of `range`.
+  /// Tells the observer that an import has replaced the rows of `range`.
   void ShowReplaced(const KeyRange& range) {
     observer_ != nullptr ? observer_->OnImport(range) : previous_summary_.reset();
   }

@@ -242,7 +242,6 @@ Status RocksCore::Apply(const WriteBatch& batch, std::vector<KeyRange> dropped) 
   if (written_rows != rows_before) present.reset();
   ORRERY_RETURN_IF_ERROR(WriteStatus(FromRocks(written), "write"));
   if (dropped.empty()) return Status::Ok();
-  for (const KeyRange& range : dropped) observed.ShowReplaced(range);
   drops.Begin(std::move(drop_key), std::move(dropped));
   return Status::Ok();
 }

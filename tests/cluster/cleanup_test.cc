@@ -6,6 +6,7 @@
 
 #include "api/proto/clusterpb.pb.h"
 #include "api/protocol/resp/redis_visit.h"
+#include "client/keyspace_client.h"
 #include "faults/cluster/client_host.h"
 #include "runtime/base/tunable_size.h"
 #include "runtime/clock.h"
@@ -211,6 +212,23 @@ TEST_CASE("Cleanup: neither a new leader nor a restarted store reads live rows, 
     CHECK(scene.Metric(ReadRowsOf(task)) <= (task == "versions" ? 2 * (kLiveKeys + 100) : 40));
     CHECK(scene.Metric(fmt::format(R"(orrery_cleanup_backlog_seconds{{task="{}"}})", task)) == 0);
   }
+}
+
+TEST_CASE("Cleanup: deleting a keyspace makes no store read the live rows that share its regions") {
+  CleanupScene scene;
+  REQUIRE(scene.cluster.Finalize().ok());
+  scene.PutRaw(kLiveKeys, "", 0);
+  scene.Redis(kLiveKeys, "r('set', 'k' .. i, i)");
+  scene.Wait(seconds(60));
+  const double steps = scene.Metric("orrery_rocksdb_read_steps");
+  scene.Do([&](faults::ClientHost& host, Deadline deadline) {
+    REQUIRE(EnsureKeyspace(host.pd(), {.name = "gone", .id = 1000}, deadline).ok());
+    const KeyspaceOverview keyspace = FindKeyspace(host.pd(), "gone", deadline).value();
+    const ClientOptions options{.stores = {StoreId(1), StoreId(2), StoreId(3)}};
+    return DeleteKeyspace(host.runtime(), host.rpc(), host.pd(), options, keyspace, [&] { return deadline; }).status();
+  });
+  scene.Wait(seconds(60));
+  CHECK(scene.Metric("orrery_rocksdb_read_steps") - steps < kLiveKeys / 10);
 }
 
 TEST_CASE("Cleanup: a follower notes collections that came and went within one batch") {
