@@ -47,6 +47,7 @@ class DrawnSurvey {
       if (is_ready) trial_.Saw(std::exchange(has_next, true) ? "waits for its turn" : "is next");
       CheckQuarantine(id, all_are_led);
     }
+    if (all_are_led) CheckHiddenRegion();
   }
 
  private:
@@ -157,6 +158,31 @@ class DrawnSurvey {
     trial_.Saw(is_whole ? "rebuilt" : (has_spares ? "has spare copies" : "has no spare copies"));
   }
 
+  /// Adds a region whose leader has died before any follower noticed, so that only PD knows of it. Another region has
+  /// just split, which keeps the number of led regions equal to that of the listed ones.
+  void CheckHiddenRegion() {
+    const auto dead = std::ranges::find_if(stores_, [](const auto& store) { return !store.second.answers; });
+    if (dead == stores_.end()) return;
+    for (auto& set : *findings_.stores[findings_.regions.front().leader.value() - 1]
+                          .process->mutable_activity()
+                          ->mutable_replica_sets()) {
+      if (RegionId(set.first_region()) == findings_.regions.front().region.id) set.set_regions(2);
+    }
+    const std::set<uint64_t> voters{dead->first, 1 + random_.Below(stores_.size()), 1 + random_.Below(stores_.size())};
+    trial_.Note(fmt::format("a region with the voters {} is hidden", fmt::join(voters, " ")));
+    Region& hidden = findings_.regions.emplace_back().region;
+    for (const uint64_t id : voters)
+      hidden.members.push_back({.peer = PeerId(id), .life = {StoreId(id), kPresentDisk}});
+    const auto answering = std::ranges::count_if(voters, [this](uint64_t id) { return stores_.at(id).answers; });
+    for (const uint64_t id : voters) {
+      const bool keeps_majority = answering - (stores_.at(id).answers ? 1 : 0) > std::ssize(voters) / 2;
+      ORRERY_ASSERT(keeps_majority || !ObstaclesToStopping(findings_, StoreId(id)).empty());
+      ORRERY_ASSERT(answering > 1 || !HasSpareCopies(findings_, StoreId(id)));
+      ORRERY_ASSERT(!IsRebuilt(findings_, {StoreId(id), kPresentDisk}));
+    }
+    trial_.Saw("a region is hidden");
+  }
+
   Trial& trial_;
   Random& random_;
   double trouble_ = 0;
@@ -173,7 +199,7 @@ Subject DepartureSubject() {
           .run = [](Trial& trial) { DrawnSurvey(trial).Check(); },
           .states = 25,
           .cases = {"may leave", "is needed", "another store may leave first", "is next", "waits for its turn",
-                    "rebuilt", "has spare copies", "has no spare copies"}};
+                    "rebuilt", "has spare copies", "has no spare copies", "a region is hidden"}};
 }
 
 }  // namespace orrery::faults::decisions

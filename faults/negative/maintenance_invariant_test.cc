@@ -131,10 +131,22 @@ TEST_CASE("Can-stop: a region that the placement driver does not list yet hides 
   driver.set_led(true);
   driver.set_placement_driver(true);
   for (const uint64_t leader : {1, 3}) report(leader, {1, 2, 3}).set_led(true);
-  report(1, {1, 2}).set_first_region(7);
-  CHECK(ObstaclesToStopping(findings, StoreId(2)).empty());  // That may be a replica which was removed.
-  report(2, {1, 2}).set_first_region(7);
-  CHECK_FALSE(ObstaclesToStopping(findings, StoreId(2)).empty());
+  SUBCASE("its voters say that it has no leader") {
+    report(1, {1, 2}).set_first_region(7);
+    CHECK(ObstaclesToStopping(findings, StoreId(2)).empty());  // That may be a replica which was removed.
+    report(2, {1, 2}).set_first_region(7);
+    CHECK_FALSE(ObstaclesToStopping(findings, StoreId(2)).empty());
+  }
+  SUBCASE("its leader has died, and no follower has noticed") {
+    findings.stores.push_back({.overview = {.store = StoreId(4)}, .reached = Status(StatusCode::kUnavailable, "down")});
+    Region& hidden = findings.regions.front().region;
+    hidden.id = RegionId(7);
+    for (const uint64_t store : {1, 2, 4}) hidden.members.push_back({.life = {.store = StoreId(store)}});
+    const std::vector<std::string> obstacles = ObstaclesToStopping(findings, StoreId(2));
+    REQUIRE(obstacles.size() == 1);
+    CHECK(obstacles.front().starts_with("region 7 would keep 1 of 3 voters"));
+    CHECK(ObstaclesToStopping(findings, StoreId(3)).empty());
+  }
 }
 
 /// Store 3 restarts with recorded damage while store 2 may stop. Unless `is_known`, no store hears of the maintenance.

@@ -452,6 +452,12 @@ std::vector<std::string> ObstaclesToStopping(const ClusterFindings& findings, St
     }
   }
   if (unseen > 0) obstacles.push_back(fmt::format("no leader reports {} of the regions", unseen));
+  // The census only counts regions, so one that was split off a moment ago can stand in for one that nobody reports.
+  if (obstacles.empty()) {
+    for (const RegionGroup& group : Merged(ListedRegions(findings))) {
+      if (group.voters.contains(store)) CheckMajority(group, store, unreliable, obstacles);
+    }
+  }
   CheckRelaying(findings, store, unreliable, obstacles);
   return obstacles;
 }

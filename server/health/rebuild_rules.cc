@@ -17,12 +17,13 @@ bool AllDescribeReplicas(const ClusterFindings& findings) {
   return findings.has_pd && findings.pd_reached.ok() && std::ranges::all_of(findings.stores, describes);
 }
 
-/// Whether every region is led, and `holds` for it.
+/// Whether every region is led, and `holds` for it, both as its leader and as the placement driver describe it.
 bool HoldsForAllRegions(const ClusterFindings& findings, FunctionRef<bool(const RegionGroup&)> holds) {
   const ReplicaCensus census = CountReplicas(findings);
   return AllDescribeReplicas(findings) && !findings.regions.empty() && census.leaderless == 0 &&
          std::ranges::any_of(census.groups, &RegionGroup::placement_driver) &&
-         std::ranges::all_of(census.groups, [&](const RegionGroup& group) { return group.led && holds(group); });
+         std::ranges::all_of(census.groups, [&](const RegionGroup& group) { return group.led && holds(group); }) &&
+         std::ranges::all_of(ListedRegions(findings), holds);
 }
 
 }  // namespace

@@ -29,14 +29,20 @@ RegionGroup GroupOf(const ClusterFindings& findings, const clusterpb::ReplicaSet
   return group;
 }
 
+/// The placement driver does not know who lags.
+RegionGroup GroupOf(const ClusterFindings& findings, const Region& listed) {
+  RegionGroup group{.regions = 1, .first = listed.id, .led = true};
+  for (const RegionMember& member : listed.members) {
+    if (!member.learner) AddVoter(findings, member.life, false, group);
+  }
+  return group;
+}
+
 void AddRegionsOfOldStores(const ClusterFindings& findings, std::vector<RegionGroup>& groups) {
   for (const RegionOverview& each : findings.regions) {
     const StoreFindings* leader = findings.Find(each.leader);
     if (leader == nullptr || !leader->reached.ok() || leader->activity() != nullptr) continue;
-    RegionGroup& group = groups.emplace_back(RegionGroup{.regions = 1, .first = each.region.id, .led = true});
-    for (const RegionMember& member : each.region.members) {
-      if (!member.learner) AddVoter(findings, member.life, false, group);
-    }
+    groups.push_back(GroupOf(findings, each.region));
   }
 }
 
@@ -64,6 +70,13 @@ std::string RegionGroup::Name() const {
   if (placement_driver) return "the placement driver";
   if (regions <= 1) return "region " + ToString(first);
   return fmt::format("region {} and {} other{}", first.value(), regions - 1, regions == 2 ? "" : "s");
+}
+
+std::vector<RegionGroup> ListedRegions(const ClusterFindings& findings) {
+  std::vector<RegionGroup> groups;
+  groups.reserve(findings.regions.size());
+  for (const RegionOverview& each : findings.regions) groups.push_back(GroupOf(findings, each.region));
+  return groups;
 }
 
 ReplicaCensus CountReplicas(const ClusterFindings& findings) {

@@ -32,5 +32,8 @@ struct ReplicaCensus {
 
 /// Stores of 0.2.0 and earlier do not say who lags, so their regions are taken from the placement driver. Pure.
 ReplicaCensus CountReplicas(const ClusterFindings& findings);
+/// A group for each region that the placement driver lists. Its voters may be outdated, it counts as led, and nobody
+/// counts as lagging. Unlike the census, it includes a region whose leader has died unnoticed. Pure.
+std::vector<RegionGroup> ListedRegions(const ClusterFindings& findings);
 
 }  // namespace orrery
