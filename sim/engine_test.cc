@@ -136,5 +136,27 @@ TEST_CASE("Engine in the world: RocksDB runs on one thread, off the operating sy
   }
 }
 
+TEST_CASE("Engine in the world: a job that deletes a file is not the loop, even if its fiber is killed") {
+  World world({});
+  const NodeId node(1);
+  Promise promise;
+  world.AddNode(node, [&](Runtime& runtime) { return std::make_unique<EngineNode>(runtime, promise); });
+  world.Boot(node);
+  bool has_deleted = false;
+  Task deleter;
+  world.RunInNode(node, [&](Runtime& runtime) {
+    REQUIRE(runtime.disk.WriteFileDurably("unused", "").ok());
+    deleter = runtime.domain.Spawn("deleter", [&has_deleted, &runtime] {
+      runtime.offload.Run(Lane::kBackground, [&] {
+        const RocksScope scope(runtime.rocks);
+        has_deleted = runtime.rocks.env()->DeleteFile(runtime.rocks.PathOf("unused")).ok();
+      });
+    });
+  });
+  REQUIRE_FALSE(has_deleted);
+  world.RunInNode(node, [&](Runtime&) { deleter.Reset(); });
+  CHECK(has_deleted);
+}
+
 }  // namespace
 }  // namespace orrery::sim

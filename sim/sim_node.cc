@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "runtime/fiber/turn.h"
 #include "sim/disk/sim_disk.h"
@@ -192,11 +193,13 @@ void SimNode::RunTurn(FunctionRef<void()> code) {
 
 Duration SimNode::RunBeside(FunctionRef<void()> code) {
   const Duration of_loop = disk_->TakeDebt();
+  const bool was_in_turn = std::exchange(in_turn_, false);  // A fiber that is killed has its job run at once.
   {
     const InsideNode inside(this);
     const HeapAccount::Scope heap(heap_.id());
     code();
   }
+  in_turn_ = was_in_turn;
   const Duration cost = disk_->TakeDebt();
   disk_->Charge(of_loop);
   jobs_until_ = std::max(jobs_until_, core_.now() + cost.count());

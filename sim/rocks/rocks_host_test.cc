@@ -100,6 +100,17 @@ void PutSome(TestNode& node, int first, int count) {
   }
 }
 
+TEST_CASE("Hooks: an event loop that deletes a file aborts") {
+  TestNode node({.random = Random(1)});
+  for (const bool is_on_loop : {false, true}) {
+    CHECK(is_on_loop == Aborts([&] {
+            SimRocksHost host({.disk = node.disk(), .random = Random(1), .is_on_loop = [=] { return is_on_loop; }});
+            const RocksScope scope(host);
+            host.env()->DeleteFile("/unused").PermitUncheckedError();
+          }));
+  }
+}
+
 TEST_CASE("Background jobs: the world runs them; a call that waits runs them itself and is counted") {
   TestNode node({.random = Random(1)});
   REQUIRE(node.Open().ok());

@@ -270,6 +270,7 @@ IOStatus SimFileSystem::AreFilesSame(const std::string& first, const std::string
 
 IOStatus SimFileSystem::LockFile(const std::string& path, const IOOptions&, rocksdb::FileLock** lock, IODebugContext*) {
   *lock = nullptr;
+  holds_up_loop_ = false;  // The engine is being opened, so its loop serves nobody yet.
   if (!alive()) return Gone();
   if (!locks_.insert(Normal(path)).second) return IOStatus::IOError(path + " is locked by this process already");
   if (const auto file = disk_.OpenFile(Normal(path), OpenMode::kCreate); !file.ok()) {
