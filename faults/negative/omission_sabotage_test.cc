@@ -51,6 +51,21 @@ TEST_CASE("Sabotage: a region ends with a shard too few or too many, or a move i
   CHECK(ViolationUnder(run, {.request = pretend}) == "mismatched-shards");
 }
 
+TEST_CASE("Sabotage: the check of shards waits for a long balancing, but not for moves back and forth") {
+  // For 100 s one region is always in the middle of a move, while `arrivals` different ones reach their places.
+  const auto balance = [](uint64_t arrivals) {
+    uint64_t looks = 0;
+    const auto edit = [&](std::vector<RegionOverview>& regions) {
+      if (++looks > 200) return;
+      regions.front().region.id = RegionId(9000 + looks % arrivals);
+      regions.back().region.members.push_back(regions.back().region.members.front());
+    };
+    return ViolationUnder({.workload = "shards", .clients = 1, .operations = 1}, EditOverviews(edit));
+  };
+  CHECK(balance(200) == "holds");
+  CHECK(balance(2) == "mismatched-shards");
+}
+
 /// The first client only advances the rounds, and the last one listens. Only some rounds draw the role and the write
 /// that a sabotage needs, so other timings are tried until one run does not pass.
 std::string ViolationInRounds(const Sabotage& sabotage) {

@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "api/pd/labels.h"
 #include "api/pd/pd_admin_api.h"
@@ -72,6 +74,12 @@ std::string Misplacement(const ClusterObserver& cluster, const PdOverview& overv
   return machines.size() < wanted && has_spare ? ToString(region) + " stays on too few machines" : "";
 }
 
+std::set<StoreId> StoresOf(const Region& region) {
+  std::set<StoreId> stores;
+  for (const RegionMember& member : region.members) stores.insert(member.life.store);
+  return stores;
+}
+
 /// What `ctl region why` says, on a line of its own; empty if it does not answer. Suspends.
 std::string ReasonsOfPlacement(WorkloadClient& client, RegionId region) {
   const Deadline soon = Deadline::After(client.runtime.clock.Now(), kShardsLookPause);
@@ -132,14 +140,18 @@ Status ShardsWorkload::Perform(Step& step) {
 Status ShardsWorkload::CheckFinalState(Step& step) {
   Runtime& runtime = step.client.runtime;
   Deadline deadline = step.deadline;
-  size_t fewest = SIZE_MAX;
+  std::set<std::pair<RegionId, std::set<StoreId>>> reached;
   while (true) {
     ORRERY_ASSIGN_OR_RETURN(const PdOverview overview, step.client.pd->Overview(deadline));
     std::vector<std::string> faults;
     RegionId first;
+    const size_t reached_before = reached.size();
     for (const RegionOverview& each : overview.regions) {
       std::string fault = Misplacement(step.cluster, overview, each.region);
-      if (fault.empty()) continue;
+      if (fault.empty()) {
+        reached.emplace(each.region.id, StoresOf(each.region));
+        continue;
+      }
       if (faults.empty()) first = each.region.id;
       faults.push_back(std::move(fault));
     }
@@ -147,10 +159,10 @@ Status ShardsWorkload::CheckFinalState(Step& step) {
       faults.insert(faults.begin(), "the placement driver keeps listing other regions");
     }
     if (faults.empty()) return Status::Ok();
-    // Only a few regions move at a time, so many take long. The check waits while their number keeps falling.
+    // Only a few regions move at a time, so many take long, and balancing begins the next move as one ends. The check
+    // waits while regions arrive at right places that are new to them. Moves back and forth soon run out of those.
     const Instant now = runtime.clock.Now();
-    if (faults.size() < fewest) deadline = std::max(deadline, Deadline::After(now, kShardsProgressTimeout));
-    fewest = std::min(fewest, faults.size());
+    if (reached.size() > reached_before) deadline = std::max(deadline, Deadline::After(now, kShardsProgressTimeout));
     if (deadline.PassedAt(now + 2 * kShardsLookPause))
       return Require(false, faults.front() + ReasonsOfPlacement(step.client, first));
     runtime.scheduler.SleepFor(kShardsLookPause);
