@@ -154,7 +154,7 @@ struct RocksCore {
   std::atomic<int> open_iterators = 0;
   std::set<Bytes> imports;  ///< Keys of the unfinished ones.
   uint64_t staged_files = 0;
-  FileRemover abandoned_files{*this};                ///< Those of imports that ended before their point of no return.
+  FileRemover abandoned_files{*this};                ///< Deletes the staged files of imports that were given up.
   std::shared_ptr<const rocksdb::Snapshot> present;  ///< Null until it is needed, after every change.
   ObservedRows observed;
   ReadCaches caches{options.block_cache_bytes};
