@@ -2,7 +2,7 @@ orrery_library(orrery_storage
   SOURCES
     rocks/blob_files.cc blocking_reader.cc committer.cc engine_options.cc rocks/import_env.cc key_codec.cc raft_log/log_cache.cc
     raft_log/log_recovery.cc raft_log/log_store.cc pending_import.cc range_export.cc rocks/rocks_core.cc rocks/rocks_engine.cc rocks/rocks_import.cc
-    rocks/file_remover.cc
+    rocks/import_staging.cc
     rocks/rocks_iterator.cc rocks/rocks_open.cc rocks/rocks_options.cc snapshot_chunk.cc store_ident.cc rocks/table_check.cc rocks/table_layout.cc
     raft_log/term_index.cc wal/wal_check.cc wal/wal_order_env.cc write_batch.cc
     data_format.cc rocks/rocks_maintenance.cc store_directory.cc

@@ -39,7 +39,7 @@ void AuditJump(rocksdb::Iterator& rows, const KeySpan& jumped, uint64_t dead_at)
 void AuditGaps(RocksCore& core, ColumnFamily family, const KeySpan& span, const rocksdb::Snapshot* snapshot,
                KnownGaps::View view) {
   if (!IsAuditWanted(core) || (!span.end.empty() && span.end <= span.begin)) return;
-  if (snapshot == nullptr && !core.imports.empty()) return;  // The caches are told when the import ends.
+  if (snapshot == nullptr && !core.imports.is_idle()) return;  // The caches are told when the import ends.
   for (KeySpan rest = span;;) {
     uint64_t dead_at = 0;
     const std::optional<KeySpan> stretch = core.caches.gaps(family)->FirstStretch(rest, view, dead_at);

@@ -3,6 +3,7 @@
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
+#include <set>
 
 #include "runtime/base/probe.h"
 #include "runtime/fiber/domain.h"
@@ -71,10 +72,10 @@ RocksCore::~RocksCore() {
   watch.Reset();
   compaction_pause.Reset();
   synced_writer.Reset();
-  abandoned_files.Stop();
+  imports.Stop();
   ORRERY_ASSERT(open_snapshots == 0);
   ORRERY_ASSERT(open_iterators == 0);
-  ORRERY_ASSERT(imports.empty());
+  ORRERY_ASSERT(imports.is_idle());
   if (db == nullptr) return;
   present.reset();
   Inline([&] {
@@ -83,7 +84,7 @@ RocksCore::~RocksCore() {
     }
     db->Close().PermitUncheckedError();  // Everything promised is synced; a failing close loses nothing.
     db.reset();
-    abandoned_files.Finish();
+    imports.RemoveRest();
     block_cache.reset();
     env.reset();
     paced_env.reset();

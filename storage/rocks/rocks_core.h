@@ -8,7 +8,6 @@
 #include <atomic>
 #include <functional>
 #include <memory>
-#include <set>
 #include <string>
 
 #include "runtime/fiber/scheduler.h"
@@ -21,7 +20,7 @@
 #include "storage/engine_options.h"
 #include "storage/rocks/blob_files.h"
 #include "storage/rocks/compaction_guard.h"
-#include "storage/rocks/file_remover.h"
+#include "storage/rocks/import_staging.h"
 #include "storage/rocks/job_errors.h"
 #include "storage/rocks/manifest_guard.h"
 #include "storage/rocks/observed_rows.h"
@@ -152,9 +151,7 @@ struct RocksCore {
   // Whoever reads on a thread of his own drops them there.
   std::atomic<int> open_snapshots = 0;
   std::atomic<int> open_iterators = 0;
-  std::set<Bytes> imports;  ///< Keys of the unfinished ones.
-  uint64_t staged_files = 0;
-  FileRemover abandoned_files{*this};                ///< Deletes the staged files of imports that were given up.
+  ImportStaging imports{*this};
   std::shared_ptr<const rocksdb::Snapshot> present;  ///< Null until it is needed, after every change.
   ObservedRows observed;
   ReadCaches caches{options.block_cache_bytes};

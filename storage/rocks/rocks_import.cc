@@ -184,7 +184,7 @@ Bytes PendingKey(ByteView import_key) {
 
 Result<std::unique_ptr<RangeImport>> BeginRocksImport(RocksCore& core, ByteView import_key,
                                                       std::span<const KeyRange> ranges) {
-  if (!core.imports.insert(Bytes(import_key)).second) {
+  if (!core.imports.Begin(import_key)) {
     return Status(StatusCode::kAlreadyExists, "an import under key " + Printable(import_key) + " is under way");
   }
   auto import = std::make_unique<RocksImport>(core, Bytes(import_key), ranges);
@@ -200,9 +200,9 @@ RocksImport::RocksImport(RocksCore& core, Bytes import_key, std::span<const KeyR
 RocksImport::~RocksImport() {
   core_.Inline([&] { writer_.reset(); });
   if (!committed_) {
-    for (const PendingImport::File& file : files_) core_.abandoned_files.Add(RocksPath(core_, file.name));
+    for (const PendingImport::File& file : files_) core_.imports.RemoveLater(RocksPath(core_, file.name));
   }
-  core_.imports.erase(import_key_);
+  core_.imports.End(import_key_);
 }
 
 Status RocksImport::Place(ByteView key, ColumnFamily family, Cursor* cursor) const {
@@ -246,7 +246,7 @@ rocksdb::Status RocksImport::OpenFile(size_t range, ByteView first_key) {
   rocksdb::Env* const env = core_.runtime.rocks.env();
   const rocksdb::Status made = env->CreateDirIfMissing(core_.runtime.rocks.PathOf(core_.StagingFolder()));
   if (!made.ok()) return made;
-  const std::string name = std::to_string(core_.boot) + "-" + std::to_string(++core_.staged_files) + ".sst";
+  const std::string name = core_.imports.NextFileName();
   const ColumnFamily family = ranges_[range].family;
   files_.push_back(
       {.range = ranges_[range], .name = name, .has_rows = true, .first_key = Bytes(first_key), .last_key = {}});
