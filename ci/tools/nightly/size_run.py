@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from clusters import StoreProcesses, store_tables
-from common import Failure, heading, must, wait_for
+from common import Failure, heading, must, say, wait_for
 from nightly.size_data import (
     HANG_SECONDS,
     RAW_VALUE_BYTES,
@@ -261,23 +261,34 @@ class SizeRun:
     def _back_up(self, load: SteadyLoad) -> tuple[int, str]:
         """Returns the digest of the Redis keys in the last backup. The load's raw rows then go to another keyspace."""
         self._begin("full backups")
-        keyspaces = {"Redis": "DEFAULT", "raw": load.raw.keyspace}
         load.pause_after(self._waits.outage)
         began = time.monotonic()
         stored = sum(run_long(self._cluster, "backup", "create", self._location(keyspace), "--keyspace", keyspace)["bytes"]
-                     for keyspace in keyspaces.values())
+                     for keyspace in ("DEFAULT", load.raw.keyspace))
         self._figures["backup: MB/s"] = stored / MB / (time.monotonic() - began)
+        self._begin("incremental backups")
+        # A backup reads the tables that hold a change. Every few minutes a compaction mixes changes with older rows, at any
+        # size. That hardly happens before both of two backups in a row, so the cheaper one counts.
         with load.paused():
-            self._begin("incremental backups")
-            for kind, keyspace in keyspaces.items():
-                with self.meter.counting(f"incremental backup, {kind}"):
-                    backup = run_long(self._cluster, "backup", "create", self._location(keyspace), "--keyspace", keyspace,
-                                      "--incremental")
-                if backup["parent"] is None:
-                    raise Failure(f"the second backup of {keyspace} is not incremental: {json.dumps(backup)}")
+            first = self._back_up_changes("Redis", "DEFAULT")
+        load.pause_after(self._waits.outage)
+        with load.paused():
+            self._figures["incremental backup, Redis: rows read"] = min(first, self._back_up_changes("Redis", "DEFAULT"))
+            self._back_up_changes("raw", load.raw.keyspace)
             self._verify(load)
             load.raw = RawRows(self._cluster, "DEFAULT")
             return transactional_digest(self._cluster, "DEFAULT")
+
+    def _back_up_changes(self, kind: str, keyspace: str) -> float:
+        """Returns the rows that the backup has read."""
+        step = f"incremental backup, {kind}"
+        with self.meter.counting(step):
+            backup = run_long(self._cluster, "backup", "create", self._location(keyspace), "--keyspace", keyspace,
+                              "--incremental")
+        if backup["parent"] is None:
+            raise Failure(f"a later backup of {keyspace} is not incremental: {json.dumps(backup)}")
+        say(f"{step}: {self._figures[f'{step}: rows read']:,.0f} rows read")
+        return self._figures[f"{step}: rows read"]
 
     def _verify(self, load: SteadyLoad) -> None:
         self._begin("verifying the data")
