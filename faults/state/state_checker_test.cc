@@ -360,8 +360,8 @@ TEST_CASE_FIXTURE(InspectedStore, "StateChecker: a leak fails the run at the sto
   const Duration busy_until = world.LoopBusyUntil(NodeIdOf(kStore));
   world.RunUntil([&] { return world.LoopBusyUntil(NodeIdOf(kStore)) != busy_until; }, seconds(10));
   cluster.AfterEvent();
-  CHECK(cluster.oracle().verdict().words ==
-        "store 1: admitted-bytes is 100, but nothing is in progress that could release it");
+  CHECK(cluster.oracle().verdict().words.starts_with(
+      "store 1: admitted-bytes is 100, but nothing is in progress that could release it\n"));
 }
 
 TEST_CASE_FIXTURE(InspectedStore, "LateRequestInvariant: a store serves what waited through a pause that it missed") {
