@@ -26,7 +26,7 @@ void ImportStaging::RemoveRest() {
   for (const std::string& path : std::exchange(abandoned_, {})) Remove(path);
 }
 
-void ImportStaging::Remove(const std::string& path) {
+void ImportStaging::Remove(const std::string& path) const {
   core_.runtime.rocks.env()->DeleteFile(path).PermitUncheckedError();
 }
 

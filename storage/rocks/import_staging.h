@@ -25,8 +25,10 @@ class ImportStaging {
   /// A name that no other file of any boot has. Called in the imports' jobs, which run one at a time.
   std::string NextFileName();
 
-  /// Deletes a staged file in a job, because that can take seconds. Errors are ignored, since the next open removes the
-  /// file too. `path` is as RocksDB knows it.
+  /// Deletes a staged file, if it exists. Errors are ignored, since the next open removes the file too. `path` is as
+  /// RocksDB knows it. Blocks, perhaps for seconds. Inside RocksDB, on any thread.
+  void Remove(const std::string& path) const;
+  /// The same in a job, for a caller on the event loop.
   void RemoveLater(std::string path);
   /// Begins no more jobs.
   void Stop() { remover_.Reset(); }
@@ -34,8 +36,6 @@ class ImportStaging {
   void RemoveRest();
 
  private:
-  void Remove(const std::string& path);
-
   RocksCore& core_;
   std::set<Bytes> keys_;
   uint64_t files_ = 0;

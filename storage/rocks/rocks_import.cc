@@ -45,7 +45,7 @@ rocksdb::Status MakeLinks(RocksCore& core, const PendingImport& pending) {
       return rocksdb::Status::Corruption("a staged file is missing", core.StagingFolder() + "/" + file.name);
     }
     const std::string link = LinkOf(path);
-    env->DeleteFile(link).PermitUncheckedError();  // Of an earlier attempt.
+    core.imports.Remove(link);  // Of an earlier attempt.
     const rocksdb::Status status = env->LinkFile(path, link);
     if (!status.ok()) return status;
   }
@@ -138,12 +138,10 @@ Status Ingest(RocksCore& core, const PendingImport& pending) {
 }
 
 void RemoveStaged(RocksCore& core, const std::vector<PendingImport::File>& files) {
-  rocksdb::Env* const env = core.runtime.rocks.env();
   for (const PendingImport::File& file : files) {
     if (!file.has_rows) continue;
-    // What stays is removed at the next open.
-    env->DeleteFile(RocksPath(core, file.name)).PermitUncheckedError();
-    env->DeleteFile(LinkOf(RocksPath(core, file.name))).PermitUncheckedError();
+    core.imports.Remove(RocksPath(core, file.name));
+    core.imports.Remove(LinkOf(RocksPath(core, file.name)));
   }
 }
 
