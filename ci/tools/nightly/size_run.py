@@ -270,25 +270,28 @@ class SizeRun:
         # A backup reads the tables that hold a change. Every few minutes a compaction mixes changes with older rows, at any
         # size. That hardly happens before both of two backups in a row, so the cheaper one counts.
         with load.paused():
-            first = self._back_up_changes("Redis", "DEFAULT")
+            read, written = self._back_up_changes("Redis", "DEFAULT")
         load.pause_after(self._waits.outage)
         with load.paused():
-            self._figures["incremental backup, Redis: rows read"] = min(first, self._back_up_changes("Redis", "DEFAULT"))
+            read_again, written_again = self._back_up_changes("Redis", "DEFAULT")
+            self._figures["incremental backup, Redis: rows read"] = min(read, read_again)
+            self._figures["incremental backup, Redis: rows written"] = max(written, written_again)
             self._back_up_changes("raw", load.raw.keyspace)
             self._verify(load)
             load.raw = RawRows(self._cluster, "DEFAULT")
             return transactional_digest(self._cluster, "DEFAULT")
 
-    def _back_up_changes(self, kind: str, keyspace: str) -> float:
-        """Returns the rows that the backup has read."""
+    def _back_up_changes(self, kind: str, keyspace: str) -> tuple[float, float]:
+        """Returns the rows that the stores have read and written for the backup."""
         step = f"incremental backup, {kind}"
         with self.meter.counting(step):
             backup = run_long(self._cluster, "backup", "create", self._location(keyspace), "--keyspace", keyspace,
                               "--incremental")
         if backup["parent"] is None:
             raise Failure(f"a later backup of {keyspace} is not incremental: {json.dumps(backup)}")
-        say(f"{step}: {self._figures[f'{step}: rows read']:,.0f} rows read")
-        return self._figures[f"{step}: rows read"]
+        read, written = self._figures[f"{step}: rows read"], self._figures[f"{step}: rows written"]
+        say(f"{step}: {read:,.0f} rows read, {written:,.0f} written")
+        return read, written
 
     def _verify(self, load: SteadyLoad) -> None:
         self._begin("verifying the data")
