@@ -65,6 +65,8 @@ LeaderHandover::LeaderHandover(const Parts& parts) : parts_(parts) {
 std::vector<RegionId> LeaderHandover::DueRegions() {
   const uint32_t before = std::exchange(rank_, parts_.fitness.rank());
   const Instant now = parts_.runtime.clock.Now();
+  if (rank_ > before) worsened_at_ = now;
+  const Instant first_due = now < worsened_at_ + kPause ? now : now + kPause;
   std::map<RegionId, Attempt> earlier = std::exchange(attempts_, {});
   std::vector<RegionId> due;
   if (rank_ == 0) return due;
@@ -77,7 +79,7 @@ std::vector<RegionId> LeaderHandover::DueRegions() {
   for (const auto& [region, peer] : parts_.store.peers()) {
     if (!peer->is_leader() || std::ranges::none_of(peer->region().members, may_do_better)) continue;
     Attempt& attempt = attempts_[region] = earlier[region];
-    if (attempt.term != peer->term()) attempt = {.term = peer->term(), .due = now + kPause};
+    if (attempt.term != peer->term()) attempt = {.term = peer->term(), .due = first_due};
     if (rank_ > before || IsUrgent(rank_)) attempt.due = now;
     if (attempt.due <= now) due.push_back(region);
   }

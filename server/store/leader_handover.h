@@ -26,7 +26,8 @@ class LeaderHandover {
  public:
   /// The delay before a new leader transfers its leadership, and before a failed transfer is retried. Writes wait
   /// during a transfer, and PD may have moved the leader in order to remove its predecessor. There is no delay if the
-  /// disk is stalled or full, or if the store's rank has just become worse.
+  /// disk is stalled or full. Nor is there one for so long after the store's rank has become worse, because PD may not
+  /// have heard of that, and sends leaders to the store that has just lost all of them.
   static constexpr Duration kPause = seconds(5);
 
   /// The dependencies, which must outlive this object.
@@ -66,6 +67,7 @@ class LeaderHandover {
 
   const Parts parts_;
   uint32_t rank_ = 0;  ///< This store's leader rank at the last check.
+  Instant worsened_at_ = Instant::Min();
   std::map<RegionId, Attempt> attempts_;
   Task loop_;
 };

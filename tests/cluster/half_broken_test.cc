@@ -178,6 +178,23 @@ TEST_CASE("Preferred zones: the first one that runs leads, and its store can sti
   CHECK(test.cluster.Overview().stores.at(1).replicas == 0);
 }
 
+TEST_CASE("Handover: a store gives back at once what the placement driver sends before it has heard of the new rank") {
+  AilingCluster scene;
+  // Each restart shifts the store's reports to the placement driver against those of the others.
+  for (int round = 0; round < 8; ++round) {
+    CAPTURE(round);
+    const uint64_t store = scene.PdLeader() % 3 + 1;
+    scene.cluster.Crash(StoreId(store));
+    scene.cluster.Boot(StoreId(store));
+    scene.Pass(seconds(60) + round * milliseconds(170));
+    REQUIRE(scene.Leaders(store) > 0);
+    scene.SetMaintenance(store, true);
+    scene.Pass(seconds(3));
+    CHECK(scene.Leaders(store) == 0);
+    scene.SetMaintenance(store, false);
+  }
+}
+
 TEST_CASE("Maintenance: leaders stay away across a restart, and no second store may stop meanwhile") {
   AilingCluster test;
   const uint64_t store = test.PdLeader();
