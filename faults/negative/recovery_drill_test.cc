@@ -5,9 +5,11 @@
 #include <doctest/doctest.h>
 
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "faults/scenario/knobs.h"
+#include "runtime/clock.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/runtime.h"
 #include "sim/disk/sim_disk.h"
@@ -19,8 +21,10 @@ namespace {
 /// Three stores whose drill has been writing for a second. One of them will survive.
 class DrillScene final : private sim::EventSink {
  public:
-  explicit DrillScene(uint64_t seed = 1, RecoveryDrill::Loss loss = RecoveryDrill::Loss::kMajority)
-      : world({.choices = {.seed = seed}, .events = this}), drill(cluster, executor, shape, Random(seed)) {
+  explicit DrillScene(uint64_t seed = 1, RecoveryDrill::Loss loss = RecoveryDrill::Loss::kMajority,
+                      sim::ChoiceOptions choices = {})
+      : world({.choices = WithSeed(std::move(choices), seed), .events = this}),
+        drill(cluster, executor, shape, Random(seed)) {
     cluster.Initialise();
     REQUIRE(world.RunUntil([this] { return cluster.initialised(); }, seconds(60)) == sim::RunOutcome::kConditionMet);
     drill.StartClients(loss);
@@ -49,6 +53,10 @@ class DrillScene final : private sim::EventSink {
   static NodeId NewClient() { return SimCluster::ClientNode(0); }
 
  private:
+  static sim::ChoiceOptions WithSeed(sim::ChoiceOptions choices, uint64_t seed) {
+    choices.seed = seed;
+    return choices;
+  }
   void Append(const sim::EventRecord&, const sim::Actor&) override {
     if (sabotage_ && condition_()) std::exchange(sabotage_, nullptr)();
   }
@@ -121,6 +129,20 @@ TEST_CASE("Recovery drill: a lost store keeps running with the new cluster's id"
   const auto stall_lost = [&](StoreId store, sim::SimDisk& disk) { disk.SetStuck(!scene.IsUp(store)); };
   scene.When(survivor_applies, [&] { scene.ForEachDisk(stall_lost); });
   CHECK(scene.Outcome() == "recovery-old-store");
+}
+
+TEST_CASE("Recovery drill: a pause that outlasts a lost store's process is no sign that it has joined") {
+  std::multiset<std::string> outcomes;
+  for (const NodeId node : {NodeId(1), NodeId(2), NodeId(3)}) {
+    DrillScene scene(1, RecoveryDrill::Loss::kMajority, {.buggify_sites = {{"sim.clock.fresh_jump", true}}});
+    scene.world.RunInNode(node, [&](Runtime& runtime) {
+      while (scene.world.PausedWithinTurns(node) < seconds(40)) runtime.clock.FreshNow();
+    });
+    scene.world.EndFreshJumps();
+    outcomes.insert(scene.Outcome());
+  }
+  CHECK(outcomes.count("recovery-old-store") == 0);
+  CHECK(outcomes.count("ok") >= 2);  // The third store is the survivor, whose pause holds up the recovery itself.
 }
 
 TEST_CASE("Recovery drill: the new cluster does not serve") {

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <functional>
 
 #include "faults/inject/disk_crashes.h"
 #include "faults/invariants/clock_watch.h"
@@ -36,6 +37,18 @@ constexpr double kHistoriesShare = 0.3;
 
 CrashKind DrawCrash(Random& random) {
   return random.Chance(0.5) ? CrashKind::kPowerLoss : CrashKind::kProcessKill;
+}
+
+/// As World::RunUntil, but the time for which `node` stands still within a turn does not count. Such a pause can
+/// outlast its process, and then holds up the next start.
+sim::RunOutcome RunWhileAwake(sim::World& world, NodeId node, const std::function<bool()>& condition, Duration limit) {
+  limit += std::max(world.LoopBusyUntil(node) - world.Now(), Duration(0));
+  while (true) {
+    const Duration paused = world.PausedWithinTurns(node);
+    const sim::RunOutcome outcome = world.RunUntil(condition, limit);
+    limit = world.PausedWithinTurns(node) - paused;
+    if (outcome != sim::RunOutcome::kTimeLimit || limit == Duration(0)) return outcome;
+  }
 }
 
 void CountPlan(const recovery::Plan& plan, Probes& probes) {
@@ -373,7 +386,7 @@ bool RecoveryDrill::CheckLostStoreIsRefused() {
     recovered_->machines().Add(store, true);
     recovered_->EnsureUp(store);
     const auto ended = [&] { return world_.exits().size() > earlier_exits; };  // A crash is no refusal.
-    const sim::RunOutcome outcome = world_.RunUntil(ended, kRefusalPatience);
+    const sim::RunOutcome outcome = RunWhileAwake(world_, NodeIdOf(store), ended, kRefusalPatience);
     if (outcome == sim::RunOutcome::kConditionMet) continue;
     if (outcome != sim::RunOutcome::kTimeLimit) {
       return Fail(ExitCode::kLiveness, std::string(sim::RunOutcomeName(outcome)), "drill", world_.Describe());
