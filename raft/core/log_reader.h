@@ -31,7 +31,7 @@ class LogReader {
   /// kCompacted if begin < FirstIndex(). Requires: begin < end <= LastIndex() + 1.
   virtual Status Entries(LogIndex begin, LogIndex end, size_t bytes_max, std::vector<Entry>& out) const = 0;
   /// Whether Entries would answer the same arguments without waiting for a disk. If not, the shell fetches them, and
-  /// then calls Raft::ReportFetched. A leader asks before it reads for a follower.
+  /// then calls Raft::ReportFetched. Raft asks before it reads for a follower, or for applying.
   virtual bool Prefetch(LogIndex /*begin*/, LogIndex /*end*/, size_t /*bytes_max*/) const { return true; }
   /// The state a follower could be given now, at or behind FirstIndex() - 1: usually the applied state.
   /// kUnavailable if none can be made now; Raft asks again later.

@@ -7,12 +7,20 @@
 #include "raft/core/raft.h"
 
 namespace orrery::raft {
+namespace {
+
+/// Entries that are not in memory are fetched first, so that a slow disk does not keep the peer from answering.
+bool CanHandOut(const RaftLog& log, size_t budget) {
+  return log.has_committed() && budget > 0 && log.Prefetch(log.handed().Next(), budget);
+}
+
+}  // namespace
 
 bool Raft::HasReady() const {
   if (soft_state() != told_soft_state_) return true;
   if (!failure_.ok()) return false;
   return append_wanted_ || ReadsWantRound() || HasUntaken() || !outbox_now_.empty() || !read_states_.empty() ||
-         quorum_round_ != told_quorum_round_ || (log_.has_committed() && ApplyBudget() > 0);
+         quorum_round_ != told_quorum_round_ || CanHandOut(log_, ApplyBudget());
 }
 
 Ready Raft::TakeReady() {
@@ -59,7 +67,7 @@ size_t Raft::ApplyBudget() const {
 
 void Raft::TakeForApply(Ready& ready) {
   const size_t budget = ApplyBudget();
-  if (!log_.has_committed() || budget == 0) return;
+  if (!CanHandOut(log_, budget)) return;
   Result<std::vector<Entry>> entries = log_.TakeCommitted(budget);
   if (!entries.ok()) return Fail(entries.status());
   ready.committed = *std::move(entries);

@@ -72,7 +72,7 @@ class PeerHost {
   virtual void MarkDirty(Peer& peer) = 0;
   /// Raft wants `request.to` to have a snapshot.
   virtual void WantSnapshotSent(Peer& peer, const raft::Message& request) = 0;
-  /// A follower needs entries that are not in memory: read them, then call Peer::OnFetched.
+  /// Entries that are not in memory are to be sent or applied: read them, then call Peer::OnFetched.
   virtual void WantFetched(Peer& peer, const OldEntries::Wish& wish) = 0;
   /// Raft accepted the staged snapshot that `ready` names: install it, then call Peer::OnInstalled.
   virtual void WantInstalled(Peer& peer, raft::Ready ready) = 0;

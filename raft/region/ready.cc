@@ -54,7 +54,7 @@ void Peer::OnPersisted(raft::ReadyNumber number) {
 
 void Peer::OnFetched(LogIndex begin, std::vector<raft::Entry> entries) {
   storage_.old_entries().OnRead(begin, std::move(entries));
-  if (stopped_ || asleep() || !is_leader()) return storage_.old_entries().Rest();
+  if (stopped_ || asleep()) return storage_.old_entries().Rest();
   raft_->ReportFetched();
   AfterStep();
 }
@@ -80,10 +80,11 @@ void Peer::AfterStep() {
     if (context_.observer != nullptr) context_.observer->OnView(region_id(), view, raft_->conf());
     last_view_ = view;
   }
-  while (const std::optional<OldEntries::Wish> wish = storage_.old_entries().TakeWish())
-    host_.WantFetched(*this, *wish);
   // While a snapshot is installed nothing is collected: OnInstalled() asks again.
   if (!installing_ && raft_->HasReady()) host_.MarkDirty(*this);
+  // Last, because HasReady asks for the committed entries that are not in memory.
+  while (const std::optional<OldEntries::Wish> wish = storage_.old_entries().TakeWish())
+    host_.WantFetched(*this, *wish);
 }
 
 bool Peer::NeedsTick() const {

@@ -196,8 +196,20 @@ TEST_CASE("Write budgets: a leader reads no old entry on its loop for a follower
   REQUIRE(cluster.AwaitEqual({StoreId(1), StoreId(2), StoreId(3)}));
   CHECK(cluster.watch().snapshots() == 0);
   CHECK(cluster.ProbeCount("region.log.fetched") > 0);
-  // The follower may read the entries that it had not applied durably.
-  CHECK(cluster.ProbeCount("storage.log.cache_miss") - reads_on_loop <= 1);
+  CHECK(cluster.ProbeCount("storage.log.cache_miss") == reads_on_loop);
+}
+
+TEST_CASE("Write budgets: no store reads an entry on its loop in order to apply it") {
+  Cluster cluster({.tune = [](StoreOptions& options) {
+    options.log.cache_bytes_max = 0;
+    options.region.raft.cache_bytes_max = 0;
+  }});
+  REQUIRE(cluster.Initialise().ok());
+  const uint64_t reads_on_loop = cluster.ProbeCount("storage.log.cache_miss");
+  cluster.PutMany(0, 50);
+  REQUIRE(cluster.AwaitEqual({StoreId(1), StoreId(2), StoreId(3)}));
+  CHECK(cluster.ProbeCount("region.log.fetched") >= 50);
+  CHECK(cluster.ProbeCount("storage.log.cache_miss") == reads_on_loop);
 }
 
 TEST_CASE("Write budgets: a store's journal holds a large value once") {

@@ -11,8 +11,8 @@
 
 namespace orrery {
 
-/// A cache of the leader's log entries that lagging followers need and that are no longer in memory. They are read off
-/// the event loop, and kept until they are sent. Owned by the group's storage; only Read suspends.
+/// A cache of log entries that are no longer in memory, but must still be applied or sent to a follower. They are read
+/// off the event loop, and kept until they are used. Owned by the group's storage; only Read suspends.
 class OldEntries {
  public:
   /// A request for the entries [begin, end), limited to about `bytes_max` bytes.

@@ -24,17 +24,18 @@ EntryFetches::EntryFetches(Runtime& runtime, const RegionOptions& options, Fetch
       fetch_(std::move(fetch)),
       reading_(runtime.domain, "store fetches", kFetchesMax) {}
 
-/// If several followers need the entries, the one with the shortest queue sets the pace.
-void EntryFetches::Add(const Peer& leader, const OldEntries::Wish& wish) {
-  const std::vector<RegionMember>& members = leader.region().members;
+/// If several followers need the entries, the one with the shortest queue sets the pace. If none does, they are to be
+/// applied here, and no queue holds them up.
+void EntryFetches::Add(const Peer& peer, const OldEntries::Wish& wish) {
+  const std::vector<RegionMember>& members = peer.region().members;
   StoreId to;
-  for (const raft::Progress& follower : leader.raft().progress()) {
-    if (follower.next != wish.begin || follower.peer == leader.id()) continue;
+  for (const raft::Progress& follower : peer.raft().progress()) {
+    if (follower.next != wish.begin || follower.peer == peer.id()) continue;
     const auto member = std::ranges::find(members, follower.peer, &RegionMember::peer);
     if (member == members.end()) continue;
     if (!to.valid() || QueuedBytes(member->life.store) < QueuedBytes(to)) to = member->life.store;
   }
-  receivers_[to].waiting.push_back({leader.region_id(), wish});
+  receivers_[to].waiting.push_back({peer.region_id(), wish});
 }
 
 void EntryFetches::BeginSome() {

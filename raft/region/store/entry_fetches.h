@@ -27,8 +27,8 @@ class EntryFetches {
   /// `runtime` and `options` outlive it.
   EntryFetches(Runtime& runtime, const RegionOptions& options, Fetch fetch);
 
-  /// Queues a read that a follower of `leader` needs.
-  void Add(const Peer& leader, const OldEntries::Wish& wish);
+  /// Queues a read that `peer` needs for a follower, or in order to apply the entries.
+  void Add(const Peer& peer, const OldEntries::Wish& wish);
   /// Begins the reads for whose entries there is room. The store calls it after each flush of its messages, and makes
   /// a turn whenever a read ends.
   void BeginSome();
@@ -52,7 +52,7 @@ class EntryFetches {
   Runtime& runtime_;
   const RegionOptions& options_;
   const Fetch fetch_;
-  std::map<StoreId, Receiver> receivers_;  ///< An invalid id stands for followers whose store is not known.
+  std::map<StoreId, Receiver> receivers_;  ///< An invalid id stands for reads without a known receiver.
   TaskGroup reading_;
 };
 
