@@ -19,6 +19,8 @@ constexpr Duration kBackgroundSpread = milliseconds(2);
 /// Half of the turns that fit into the span at a microsecond each.
 constexpr Duration kBusyLoopSpan = milliseconds(100);
 constexpr uint64_t kBusyLoopTurns = 50'000;
+/// The trace tells of a standstill from this length on, because the process itself does not know its cause.
+constexpr Duration kReportedStandstill = milliseconds(100);
 
 std::unique_ptr<SimDisk> MakeDisk(WorldCore& core, const Actor& actor, const NodeOptions& options, Probes& probes) {
   const Random random = core.choices.Of(ChoiceStream::kDisk, actor.name);
@@ -124,6 +126,10 @@ void SimNode::Boot() {
         fmt::format("clock {} s, drift {} ppb", FormatSeconds(MonotonicNow().nanos()), clock_.drift_ppb()));
   }
   core_.network->OnBoot(*this);
+  if (const Duration held_up(last_turn_end_ - core_.now()); held_up >= kReportedStandstill) {
+    ORRERY_LOG(boot_->log, LogLevel::kWarn, "simulator", "a pause of an earlier process holds this one up for {} ms",
+               held_up / milliseconds(1));
+  }
   RunTurn([this] {
     JumpAhead(Duration(std::max<int64_t>(last_turn_end_ - core_.now(), 0)));
     Result<std::unique_ptr<encryption::EncryptedRuntime>> opened = keys_.Boot(boot_->runtime);
@@ -184,6 +190,9 @@ void SimNode::RunTurn(FunctionRef<void()> code) {
   }
   in_turn_ = false;
   core_.turn_running = false;
+  if (disk_->debt() >= kReportedStandstill) {
+    ORRERY_LOG(boot_->log, LogLevel::kWarn, "simulator", "the event loop stands still while it waits for the disk");
+  }
   const Duration cost = options_.turn_cost + Duration(turn_offset_) + disk_->TakeDebt();
   last_turn_end_ = std::max(last_turn_end_, turn_now());
   turn_offset_ = 0;
