@@ -26,7 +26,7 @@ bool GivesWay(const Operators::Course& course, Instant now) {
   return step.kind == Step::Kind::kSplit && step.keys.empty() && now - course.step_began >= seconds(1);
 }
 
-/// Whether all members but those whom the step concerns are as they were.
+/// Whether all members but those whom the step changes are as they were. A transfer names members, but changes none.
 bool OthersAreUnchanged(const Step& step, const std::vector<RegionMember>& before,
                         const std::vector<RegionMember>& now) {
   const auto others = [&step](std::vector<RegionMember> members) {
@@ -36,7 +36,7 @@ bool OthersAreUnchanged(const Step& step, const std::vector<RegionMember>& befor
     members.erase(std::remove_if(members.begin(), members.end(), concerned), members.end());
     return members;
   };
-  return before == now || others(before) == others(now);
+  return before == now || (step.kind != Step::Kind::kTransferLeader && others(before) == others(now));
 }
 
 }  // namespace
@@ -65,13 +65,13 @@ std::optional<Instruction> Operators::Hear(const RegionReport& report, Instant n
   Course& course = at->second;
   while (true) {
     const Step& step = course.what.steps[course.step];
-    if (!OthersAreUnchanged(step, course.members, report.region.members)) {
-      Finish(at, End::kCancelled, "the region's members have changed otherwise", now);
-      return std::nullopt;
-    }
     const StepState state = Judge(step, report);
     if (state == StepState::kImpossible) {
       Finish(at, End::kCancelled, "the region has changed: cannot " + ToString(step), now);
+      return std::nullopt;
+    }
+    if (!OthersAreUnchanged(step, course.members, report.region.members)) {
+      Finish(at, End::kCancelled, "the region's members have changed otherwise", now);
       return std::nullopt;
     }
     if (state == StepState::kToDo) {

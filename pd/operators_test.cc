@@ -78,6 +78,17 @@ TEST_CASE("Operators: members that changed otherwise end it, before it does harm
   CHECK(f.operators.history().back().end == Operators::End::kCancelled);
 }
 
+TEST_CASE("Operators: a removal ends if the voter that was to lead has lost its vote meanwhile") {
+  Fixture f;
+  // A joint configuration is reported with the voters of both sides, so one of them seems to be spare.
+  f.members().push_back({.peer = PeerId(4), .life = On(4)});
+  f.Start({.region = RegionId(2), .reason = "leaves store 1", .steps = {TransferLeader(On(3), On(1)), Remove(On(1))}});
+  f.members().at(2).learner = true;
+  f.report.leader = PeerId(2);
+  CHECK(!f.Hear(1).has_value());
+  CHECK(f.operators.under_way().empty());
+}
+
 TEST_CASE("Operators: what cannot be done any more is cancelled") {
   Fixture f;
   f.Start({.region = RegionId(2), .reason = "gets another leader", .steps = {TransferLeader(On(3))}});
