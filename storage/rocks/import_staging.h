@@ -28,7 +28,7 @@ class ImportStaging {
   /// Deletes a staged file, if it exists. Errors are ignored, since the next open removes the file too. `path` is as
   /// RocksDB knows it. Blocks, perhaps for seconds. Inside RocksDB, on any thread.
   void Remove(const std::string& path) const;
-  /// The same in a job, for a caller on the event loop.
+  /// Has a job call Remove, so that the event loop does not wait for the deletion.
   void RemoveLater(std::string path);
   /// Begins no more jobs.
   void Stop() { remover_.Reset(); }
