@@ -186,7 +186,8 @@ std::unique_ptr<Node> Machines::StartSearch(StoreId machine, const StoreConfig& 
                                .store = config.options,
                                .settings = OwnSettingsOf(config),
                                .planned_id = site_.has_issued_ids ? StoreId() : machine,
-                               .host = std::string(config.placement.host())};
+                               .host = std::string(config.placement.host()),
+                               .version_max = config.version_max};
   // Releases before 0.3.0 do not describe their replicas, so only an operator can say that a lost disk is dispensable.
   constexpr uint32_t kFirstDescribingVersion = 3;
   if (shape_.mixed_releases && shape_.founding.version < kFirstDescribingVersion && own.wipes > 0) {

@@ -67,6 +67,7 @@ TEST_CASE("SimCluster: an encrypted cluster is founded by joining, and a lost di
   sim::World world({.choices = {.seed = 2}});
   SimCluster cluster(world, {.spares = 2,
                              .placement = true,
+                             .finalized = true,
                              .founding = {.by_joining = true},
                              .options = DrawStoreOptions(Random(2), false),
                              .encrypted = true,
@@ -139,6 +140,47 @@ TEST_CASE("SimCluster: a joined store that registered, but could not note it, st
   CHECK(world.SightingOf("server.join.store_still_needed").count > 0);
   CHECK(world.SightingOf("server.join.had_registered").count == 1);
   for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
+}
+
+TEST_CASE("SimCluster: a store whose program is too old for the cluster keeps its directory") {
+  for (const bool has_predecessor : {false, true}) {
+    CAPTURE(has_predecessor);
+    sim::World world({.choices = {.seed = 2}});
+    const StoreId joiner(4);
+    bool is_old = !has_predecessor;
+    const auto make_old = [&](StoreConfig& config) {
+      if (config.store == joiner && is_old) config.version_max = kClusterVersion - 1;
+    };
+    SimCluster cluster(world, {.spares = 1,
+                               .placement = true,
+                               .founding = {.by_joining = true},
+                               .options = DrawStoreOptions(Random(2), false),
+                               .finalized = true,
+                               .restarts_stores = false,
+                               .configure = make_old});
+    cluster.ExpectExit(joiner, StatusCode::kConflict);
+    cluster.Initialise();
+    REQUIRE_FALSE(cluster.RunChecked(seconds(30), nullptr));
+    if (!std::exchange(is_old, true)) {
+      world.Crash(NodeIdOf(joiner), sim::CrashKind::kProcessKill);
+      cluster.WipeDisk(joiner);
+      cluster.EnsureUp(joiner);
+      REQUIRE_FALSE(cluster.RunChecked(seconds(60), nullptr));
+    }
+    REQUIRE_FALSE(world.IsUp(NodeIdOf(joiner)));
+    // A directory that was created from a cluster file is not provisional.
+    sim::SimDisk& disk = world.DiskOf(NodeIdOf(joiner));
+    disk.Boot();
+    joining::Place place{.known = ReadKnownCluster(disk).value().value()};
+    place.SetAddress(joiner, cluster.machines().AdvertisedBy(joiner));
+    REQUIRE(WriteKnownCluster(disk, place.known).ok());
+    disk.KillProcess();
+    cluster.EnsureUp(joiner);
+    CHECK_FALSE(cluster.RunChecked(seconds(30), nullptr));
+    CHECK_FALSE(world.IsUp(NodeIdOf(joiner)));
+    CHECK(world.SightingOf("server.join.began_anew").count == 0);
+    for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
+  }
 }
 
 TEST_CASE(

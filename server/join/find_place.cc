@@ -335,7 +335,8 @@ class PlaceSearch {
     }
     const StoreId owner = choice.OwnerOfAddress();
     const bool has_lost_address = owner.valid() && owner != place.store;
-    const bool is_superseded = options_.refusal.code() == StatusCode::kConflict && !place.IsProvisional();
+    const bool is_superseded =
+        known != nullptr && options_.refusal.code() == StatusCode::kConflict && !place.IsProvisional();
     // Any other refusal would meet a new directory too.
     if (!has_lost_address && !is_superseded) return options_.refusal;
     ORRERY_ASSIGN_OR_RETURN(const bool holds_replicas, HoldsReplicas(place));
@@ -348,6 +349,8 @@ class PlaceSearch {
   }
 
   Result<Place> BeginAnew(IdChoice& choice, const Place& old) {
+    // A program that is too old is refused with the same code as a superseded directory, and with every directory.
+    ORRERY_RETURN_IF_ERROR(choice.CheckVersion(options_.version_max));
     ORRERY_RETURN_IF_ERROR(CheckMayDiscard(choice, old));
     ORRERY_RETURN_IF_ERROR(choice.CheckSettings(options_.settings));
     ORRERY_ASSIGN_OR_RETURN(const StoreId store, ChooseId(choice));

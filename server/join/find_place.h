@@ -29,7 +29,8 @@ struct JoinOptions {
   SettingMap settings = {};  ///< The store's own. A directory gets no id unless they meet the cluster's requirements.
   /// For simulations, which name their stores in advance. If it is valid, it takes the place of a newly issued id.
   StoreId planned_id = {};
-  std::string host = {};  ///< The value of its label `host`; empty if it has none.
+  std::string host = {};                   ///< The value of its label `host`; empty if it has none.
+  uint32_t version_max = kClusterVersion;  ///< As StoreConfig::version_max.
 };
 
 /// Finds the cluster and the id of the store in the runtime's data directory, and leaves the directory so that

@@ -8,6 +8,7 @@
 #include "api/kv_api.h"
 #include "api/pd/store_origin.h"
 #include "client/caller.h"
+#include "client/inspect.h"
 #include "runtime/address_book.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
@@ -107,6 +108,20 @@ Status IdChoice::CheckSettings(const SettingMap& own) {
   if (!answer.ok()) return DriverIsSilent(cluster_, answer.status());
   if (!answer->verdict.ok()) ORRERY_PROBE(line_.runtime.probes, "server.join.requirement_unmet");
   return answer->verdict;
+}
+
+Status IdChoice::CheckVersion(uint32_t version_max) {
+  const Result<clusterpb::ProcessInfo> leader = ProcessInfoOf(
+      Caller(line_.runtime, line_.rpc).CallOnce(pd_.believed_leader(), {ClusterMethod::kInspect}, Soon()));
+  // Release 0.1.0 does not know the question, and its clusters have the first version.
+  if (leader.code() == StatusCode::kVersionMismatch) return Status::Ok();
+  if (!leader.ok()) return DriverIsSilent(cluster_, leader.status());
+  if (leader->prepared_version() <= version_max) return Status::Ok();
+  ORRERY_PROBE(line_.runtime.probes, "server.join.program_too_old");
+  return {StatusCode::kConflict,
+          fmt::format("cluster {} needs version {}, but this program supports only version {}: start the store with a "
+                      "newer program",
+                      cluster_.value(), leader->prepared_version(), version_max)};
 }
 
 Status IdChoice::CheckMayReplace(StoreId store) {

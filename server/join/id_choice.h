@@ -30,6 +30,8 @@ class IdChoice {
   StoreId OwnerOfAddress() const;
   /// kWrongTarget, which is final, if a new store with these settings would not meet a requirement of the cluster.
   Status CheckSettings(const SettingMap& own);
+  /// kConflict, which is final, if the leader of the placement driver is prepared for a version above `version_max`.
+  Status CheckVersion(uint32_t version_max);
   /// Ok if the cluster keeps every majority without the directory that `store` has had so far.
   Status CheckMayReplace(StoreId store);
   /// Whether this is the directory with which the store has registered last. False also if PD does not say.
