@@ -41,7 +41,7 @@ orrery_library(orrery_faults
     inject/stranger.cc inject/table_rot.cc inject/maintenance_operator.cc invariants/maintenance_invariant.cc
     invariants/failed_write_law.cc invariants/operation_bound.cc
     invariants/cluster_clock_invariant.cc invariants/membership_law.cc invariants/outcome_watch.cc invariants/unknown_law.cc
-    cluster/stray_settings.cc invariants/settings_invariant.cc
+    cluster/stray_settings.cc invariants/settings_invariant.cc invariants/clock_watch.cc
     invariants/memory_invariant.cc invariants/slow_store_invariant.cc invariants/snapshot_cost_invariant.cc invariants/trouble_log.cc
     invariants/disk_invariants.cc invariants/invariant_list.cc invariants/stop_permit_invariant.cc
     history/application.cc history/archivist.cc history/feed_copy.cc history/history_drill.cc history/lineage.cc

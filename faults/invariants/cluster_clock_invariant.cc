@@ -60,8 +60,16 @@ std::string ClusterClockInvariant::Look(std::span<const uint64_t> times_ms, Dura
   const Duration ahead = milliseconds(latest - epoch_ms_) - now;
   const Duration drift(now / milliseconds(1) * std::max(drift_ppb_, kUsualDriftPpb) / 1000);
   if (ahead <= majority_ahead_ + kUsualSkew + kLeadersAhead + drift) return "";
-  return fmt::format("the cluster's time is {} s ahead, but a majority of clocks was at most {} s ahead",
-                     ahead / seconds(1), majority_ahead_ / seconds(1));
+  std::string words = fmt::format("the cluster's time is {} s ahead, but a majority of clocks was at most {} s ahead",
+                                  ahead / seconds(1), majority_ahead_ / seconds(1));
+  for (const std::set<NodeId>& voters : memberships_) {
+    words += "; the voters were stores";
+    for (const NodeId voter : voters) words += fmt::format(" {}", voter.value());
+  }
+  for (const auto& [node, offset] : offsets_) {
+    words += fmt::format("; the clock of store {} was up to {} s ahead", node.value(), offset.highest / seconds(1));
+  }
+  return words;
 }
 
 }  // namespace orrery::faults

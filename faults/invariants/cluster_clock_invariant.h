@@ -11,7 +11,7 @@
 namespace orrery::faults {
 
 /// Checks that the cluster's time gets no further ahead than the wall clocks of a majority of its voters have ever
-/// been: those of the placement driver or, in a cluster without one, those of the only region. Pure.
+/// been. The voters are the stores whose clocks count (docs/operate/deployment.md#clocks). Pure.
 class ClusterClockInvariant {
  public:
   /// Stores 1 to `founders` are the first voters. `epoch` is the true time when the world began.

@@ -309,6 +309,17 @@ TEST_CASE("Clocks: the stores outvote a placement driver of one member") {
   CHECK(std::chrono::abs(test.TimeAhead()) < seconds(15));
 }
 
+TEST_CASE("Clocks: two stores of three carry the time along, whether or not they founded the placement driver") {
+  for (const uint64_t founders : {1, 2}) {
+    OperatedCluster test({.stores = 3, .founders = founders});
+    for (const uint64_t store : {2, 3}) test.cluster.StepWallClock(NodeId(store), hours(1));
+    for (const uint64_t store : {1, 2, 3}) test.cluster.Crash(StoreId(store));
+    for (const uint64_t store : {1, 2, 3}) test.cluster.Boot(StoreId(store));
+    test.Pass(seconds(30));
+    CHECK(std::chrono::abs(test.TimeAhead() - hours(1)) < seconds(5));
+  }
+}
+
 TEST_CASE("Clocks: without a placement driver, every store takes the majority's time") {
   OperatedCluster test({.placement = false});
   const auto check_all = [&test] {
