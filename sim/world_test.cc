@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "runtime/clock.h"
+#include "runtime/disk.h"
 #include "runtime/fiber/domain.h"
 #include "runtime/fiber/scheduler.h"
 #include "runtime/node.h"
@@ -115,6 +116,20 @@ TEST_CASE("World: tracing and logging change nothing") {
   CHECK(TroubledRun(std::move(traced), 4).fingerprint == TroubledRun(Seeded(3), 4).fingerprint);
   CHECK(text.find("connection_reset epoch 1") != std::string::npos);
   CHECK(text.find("echo: lost") != std::string::npos);
+}
+
+TEST_CASE("World: the trace says when an event loop waits long for its disk") {
+  for (const uint32_t slowness : {1, 3000}) {
+    std::string text;
+    Trace trace(&text, LogLevel::kInfo);
+    WorldOptions traced = Seeded(3);
+    traced.trace = &trace;
+    World world(traced);
+    AddEchoCluster(world, 1);
+    world.SetDiskSlow(NodeId(1), slowness);
+    world.RunInNode(NodeId(1), [](Runtime& runtime) { REQUIRE(runtime.disk.WriteFileDurably("file", "x").ok()); });
+    CHECK(text.contains("warn simulator: the event loop stands still") == (slowness > 1));
+  }
 }
 
 TEST_CASE("World: calm streams still run, and the salt of one stream changes the run") {
