@@ -21,10 +21,9 @@ namespace {
 /// Three stores whose drill has been writing for a second. One of them will survive.
 class DrillScene final : private sim::EventSink {
  public:
-  explicit DrillScene(uint64_t seed = 1, RecoveryDrill::Loss loss = RecoveryDrill::Loss::kMajority,
-                      sim::ChoiceOptions choices = {})
-      : world({.choices = WithSeed(std::move(choices), seed), .events = this}),
-        drill(cluster, executor, shape, Random(seed)) {
+  explicit DrillScene(const sim::ChoiceOptions& choices = {.seed = 1},
+                      RecoveryDrill::Loss loss = RecoveryDrill::Loss::kMajority)
+      : world({.choices = choices, .events = this}), drill(cluster, executor, shape, Random(choices.seed)) {
     cluster.Initialise();
     REQUIRE(world.RunUntil([this] { return cluster.initialised(); }, seconds(60)) == sim::RunOutcome::kConditionMet);
     drill.StartClients(loss);
@@ -53,10 +52,6 @@ class DrillScene final : private sim::EventSink {
   static NodeId NewClient() { return SimCluster::ClientNode(0); }
 
  private:
-  static sim::ChoiceOptions WithSeed(sim::ChoiceOptions choices, uint64_t seed) {
-    choices.seed = seed;
-    return choices;
-  }
   void Append(const sim::EventRecord&, const sim::Actor&) override {
     if (sabotage_ && condition_()) std::exchange(sabotage_, nullptr)();
   }
@@ -109,7 +104,7 @@ TEST_CASE("Recovery drill: a half-applied directory is refused for another reaso
   std::string outcome = "ok";
   // Only some seeds crash while they apply the plan.
   for (uint64_t seed = 1; seed <= 20 && outcome == "ok"; ++seed) {
-    DrillScene scene(seed);
+    DrillScene scene({.seed = seed});
     const auto fail_reads = [](StoreId, sim::SimDisk& disk) {
       disk.SetFaultEverywhere(sim::DiskFault::kReadError, {.probability = 1});
     };
@@ -134,7 +129,7 @@ TEST_CASE("Recovery drill: a lost store keeps running with the new cluster's id"
 TEST_CASE("Recovery drill: a pause that outlasts a lost store's process is no sign that it has joined") {
   std::multiset<std::string> outcomes;
   for (const NodeId node : {NodeId(1), NodeId(2), NodeId(3)}) {
-    DrillScene scene(1, RecoveryDrill::Loss::kMajority, {.buggify_sites = {{"sim.clock.fresh_jump", true}}});
+    DrillScene scene({.seed = 1, .buggify_sites = {{"sim.clock.fresh_jump", true}}});
     scene.world.RunInNode(node, [&](Runtime& runtime) {
       while (scene.world.PausedWithinTurns(node) < seconds(40)) runtime.clock.FreshNow();
     });
@@ -142,7 +137,7 @@ TEST_CASE("Recovery drill: a pause that outlasts a lost store's process is no si
     outcomes.insert(scene.Outcome());
   }
   CHECK(outcomes.count("recovery-old-store") == 0);
-  CHECK(outcomes.count("ok") >= 2);  // The third store is the survivor, whose pause holds up the recovery itself.
+  CHECK(outcomes.count("ok") >= 2);  // One of the three survives, and its pause may fail the recovery itself.
 }
 
 TEST_CASE("Recovery drill: the new cluster does not serve") {
@@ -154,7 +149,7 @@ TEST_CASE("Recovery drill: the new cluster does not serve") {
 
 /// The outcome of rebuilding if a client that the drill does not know of writes from the first hit of `probe` on.
 std::string OutcomeOfRebuilding(std::string_view probe) {
-  DrillScene scene(1, RecoveryDrill::Loss::kEverything);
+  DrillScene scene({.seed = 1}, RecoveryDrill::Loss::kEverything);
   scene.world.RunFor(seconds(10));  // For a finished backup.
   const auto intrude = [](ClientHost& host) {
     for (uint64_t number = 0;; ++number) {
@@ -184,7 +179,7 @@ TEST_CASE("History drill: it passes, and reports a write that belongs to no hist
   // The operator's steps are drawn, so not every seed puts directories back.
   bool has_all = false;
   for (uint64_t seed = 1; seed <= 8 && !has_all; ++seed) {
-    DrillScene untouched(seed, RecoveryDrill::Loss::kHistories);
+    DrillScene untouched({.seed = seed}, RecoveryDrill::Loss::kHistories);
     CHECK(untouched.Outcome() == "ok");
     const auto is_hit = [&](const char* probe) { return untouched.world.SightingOf(probe).count > 0; };
     CHECK(is_hit("faults.history.finished"));
@@ -192,7 +187,7 @@ TEST_CASE("History drill: it passes, and reports a write that belongs to no hist
   }
   CHECK(has_all);
 
-  DrillScene scene(1, RecoveryDrill::Loss::kHistories);
+  DrillScene scene({.seed = 1}, RecoveryDrill::Loss::kHistories);
   scene.cluster.RunOnOperator("intruder", [](ClientHost& host) {
     const Deadline deadline = host.DeadlineIn(seconds(10));
     const auto transaction = host.transactions().Begin({}, deadline).value();
