@@ -67,7 +67,6 @@ TEST_CASE("SimCluster: an encrypted cluster is founded by joining, and a lost di
   sim::World world({.choices = {.seed = 2}});
   SimCluster cluster(world, {.spares = 2,
                              .placement = true,
-                             .finalized = true,
                              .founding = {.by_joining = true},
                              .options = DrawStoreOptions(Random(2), false),
                              .encrypted = true,
@@ -147,7 +146,7 @@ TEST_CASE("SimCluster: a store whose program is too old for the cluster keeps it
     CAPTURE(has_predecessor);
     sim::World world({.choices = {.seed = 2}});
     const StoreId joiner(4);
-    bool is_old = !has_predecessor;
+    bool is_old = false;
     const auto make_old = [&](StoreConfig& config) {
       if (config.store == joiner && is_old) config.version_max = kClusterVersion - 1;
     };
@@ -160,13 +159,13 @@ TEST_CASE("SimCluster: a store whose program is too old for the cluster keeps it
                                .configure = make_old});
     cluster.ExpectExit(joiner, StatusCode::kConflict);
     cluster.Initialise();
+    if (has_predecessor) REQUIRE_FALSE(cluster.RunChecked(seconds(30), nullptr));
+    world.Crash(NodeIdOf(joiner), sim::CrashKind::kProcessKill);
+    cluster.WipeDisk(joiner);
     REQUIRE_FALSE(cluster.RunChecked(seconds(30), nullptr));
-    if (!std::exchange(is_old, true)) {
-      world.Crash(NodeIdOf(joiner), sim::CrashKind::kProcessKill);
-      cluster.WipeDisk(joiner);
-      cluster.EnsureUp(joiner);
-      REQUIRE_FALSE(cluster.RunChecked(seconds(60), nullptr));
-    }
+    is_old = true;
+    cluster.EnsureUp(joiner);
+    REQUIRE_FALSE(cluster.RunChecked(seconds(30), nullptr));
     REQUIRE_FALSE(world.IsUp(NodeIdOf(joiner)));
     // A directory that was created from a cluster file is not provisional.
     sim::SimDisk& disk = world.DiskOf(NodeIdOf(joiner));
