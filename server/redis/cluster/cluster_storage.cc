@@ -71,19 +71,25 @@ RedisHome ClusterStorage::HomeOf(std::span<const Bytes> places) {
   const auto is_valid = [](const Bytes& place) { return place.size() <= kKeyBytesMax; };
   if (leaders_ == nullptr || places.empty() || places.size() > kRedisSmallContainer) return {};
   if (!std::ranges::all_of(places, is_valid)) return {};
-  const Bytes first = TxnRow(places.front());
+  Bytes first = TxnRow(places.front());
   const auto id_if_all = [&places](const Region& region) {
     if (places.size() == 1) return region.id;
     const auto [least, greatest] = std::ranges::minmax_element(places);
     return region.Contains(TxnRow(*least)) && region.Contains(TxnRow(*greatest)) ? region.id : RegionId();
   };
   if (const std::optional<RedisLocalLeaders::Replica> replica = leaders_->Find(first)) {
-    return {.region = id_if_all(replica->region), .leader = replica->leader, .is_here = replica->leads};
+    return {.region = id_if_all(replica->region),
+            .leader = replica->leader,
+            .is_here = replica->leads,
+            .row = std::move(first)};
   }
   const Result<RegionCaller::Route> route =
       client_.regions().Locate({.row_key = first}, Deadline::After(runtime_.clock.Now(), kLocateTimeout.Get()));
   if (!route.ok()) return {};
-  return {.region = id_if_all((*route)->region), .leader = (*route)->router.Target(), .guessed_row = first};
+  return {.region = id_if_all((*route)->region),
+          .leader = (*route)->router.Target(),
+          .is_guess = true,
+          .row = std::move(first)};
 }
 
 StoreId ClusterStorage::FindLeader(const RedisHome& home) {
@@ -96,7 +102,7 @@ StoreId ClusterStorage::FindLeader(const RedisHome& home) {
     leader = StoreId(request.context().peer().store_id());
     return Status::Ok();
   };
-  client_.regions().AtPlace({.row_key = home.guessed_row}, deadline, ask).IgnoreError();
+  client_.regions().AtPlace({.row_key = home.row}, deadline, ask).IgnoreError();
   return leader;
 }
 

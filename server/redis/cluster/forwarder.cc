@@ -20,6 +20,8 @@ using ForwardVerdict = RedisForwardReply::Verdict;
 
 constexpr TunableDuration kPeerAvoided("timeout.redis.store_avoided", seconds(1), milliseconds(10));
 constexpr Duration kForwardRetryPause = milliseconds(20);
+/// How long work may run without advancing before the sender asks whether its store still leads.
+constexpr TunableDuration kWaitForFormerLeader("timeout.redis.former_leader", seconds(3), milliseconds(5));
 /// Enough for an election.
 constexpr TunableDuration kLookUpTimeout("timeout.redis.outcome_lookup", seconds(10), milliseconds(50));
 
@@ -37,7 +39,8 @@ bool RedisForwarder::MayTry(StoreId store) const {
   return avoided == avoided_until_.end() || avoided->second <= runtime_.clock.Now();
 }
 
-Result<Bytes> RedisForwarder::Run(StoreId store, ByteView work, FunctionRef<bool(uint64_t, ByteView)> take_part) {
+Result<Bytes> RedisForwarder::Run(StoreId store, const RedisHome& home, ByteView work,
+                                  FunctionRef<bool(uint64_t, ByteView)> take_part) {
   const ScopedStage stage("forward");
   RedisForwardRequest request{.id = ++last_id_, .work = work};
   // Of the attempt that is permitted.
@@ -45,6 +48,7 @@ Result<Bytes> RedisForwarder::Run(StoreId store, ByteView work, FunctionRef<bool
   Bytes result;
   bool has_permitted = false;
   Instant heard_at = runtime_.clock.Now();
+  Instant advanced_at = heard_at;
   // lint: allow(retry_loop) Each round is another step of a conversation, which has no deadline of its own.
   for (int failures = 0;;) {
     const Deadline deadline = Deadline::After(runtime_.clock.Now(), kForwardAttemptTimeout.Get());
@@ -78,6 +82,12 @@ Result<Bytes> RedisForwarder::Run(StoreId store, ByteView work, FunctionRef<bool
       return Bytes(reply->result);
     }
     if (reply->verdict == ForwardVerdict::kDeclined) return NotRunThere();
+    if (reply->verdict != ForwardVerdict::kRunning) advanced_at = now;
+    // A store whose disk hangs still answers, but its work may never end.
+    if (now - advanced_at >= kWaitForFormerLeader.Get() && HasMoved(home, store)) {
+      ORRERY_PROBE(runtime_.probes, "redis.forward.leader_moved");
+      break;
+    }
     if (reply->verdict == ForwardVerdict::kPart) {
       Decoder part(reply->result);
       const uint64_t offset = part.Varint();
@@ -91,6 +101,11 @@ Result<Bytes> RedisForwarder::Run(StoreId store, ByteView work, FunctionRef<bool
     result = reply->result;
   }
   return has_permitted ? LookUp(store, commit, std::move(result)) : NotRunThere();
+}
+
+bool RedisForwarder::HasMoved(const RedisHome& home, StoreId store) {
+  const StoreId leader = storage_.FindLeader(home);
+  return leader.valid() && leader != store;
 }
 
 Result<Bytes> RedisForwarder::LookUp(StoreId store, const RedisCommitId& commit, Bytes result) {

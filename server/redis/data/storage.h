@@ -21,10 +21,11 @@ class RedisBackups;
 
 /// Where the records of some keys are led, as far as this process knows.
 struct RedisHome {
-  RegionId region = {};    ///< That holds all of them; invalid if they lie in several.
-  StoreId leader = {};     ///< Of the first one; invalid if it is not known.
-  bool is_here = false;    ///< That is this store.
-  Bytes guessed_row = {};  ///< The row key of the first one, if `leader` comes from a cache and not from a replica.
+  RegionId region = {};   ///< That holds all of them; invalid if they lie in several.
+  StoreId leader = {};    ///< Of the first one; invalid if it is not known.
+  bool is_here = false;   ///< That is this store.
+  bool is_guess = false;  ///< `leader` comes from a cache, and not from a replica.
+  Bytes row = {};         ///< The row key of the first one.
 };
 
 /// What another process needs to find out whether a transaction has committed.
@@ -136,7 +137,7 @@ class RedisStorage {
   }
   /// The commits of all processes after `from`. Does not suspend. Requires: replicated().
   virtual std::unique_ptr<RedisChanges> Follow(Timestamp /*from*/) { return nullptr; }
-  /// Asks who leads RedisHome::guessed_row now; invalid if nobody says. Suspends.
+  /// Asks who leads RedisHome::row now; invalid if nobody says. Suspends.
   virtual StoreId FindLeader(const RedisHome& /*home*/) { return {}; }
   /// May suspend, briefly.
   virtual RedisHome HomeOf(std::span<const Bytes> /*places*/) { return {}; }

@@ -175,13 +175,13 @@ std::optional<RedisOutcome> ForwardRedisWork(RedisService& service, const RedisW
     reply.Append(part);
     return requester.ReplyFits(work) && service.shared().memory->CheckBuffer(reply.size()).ok();
   };
-  Result<Bytes> bytes = forwarder->Run(home.leader, encoded, take_part);
+  Result<Bytes> bytes = forwarder->Run(home.leader, home, encoded, take_part);
   // Here a writer would overtake the messages of those at the leader. A reader corrects the route by its requests.
-  if (bytes.code() == StatusCode::kNotLeader && writes && !home.guessed_row.empty()) {
+  if (bytes.code() == StatusCode::kNotLeader && writes && home.is_guess) {
     const StoreId leader = service.storage().FindLeader(home);
     if (leader.valid() && leader != home.leader && forwarder->MayTry(leader)) {
       ORRERY_PROBE(service.runtime().probes, "redis.forward.redirected");
-      bytes = forwarder->Run(leader, encoded, take_part);
+      bytes = forwarder->Run(leader, home, encoded, take_part);
     }
   }
   if (bytes.code() == StatusCode::kNotLeader) return std::nullopt;
