@@ -159,10 +159,17 @@ class StallFollower {
       std::ranges::copy_if(readers, std::inserter(servers, servers.end()),
                            [&](uint64_t id) { return !own.contains(id); });
     }
-    const Steps served = StepsOf(WithChildren(servers, 0));
-    if (served.empty()) return;
-    Line(1, "At the other end of its connections:");
-    AddSteps(served, 2, "");
+    // In one list, the many long polls of a connection's other fibers would outweigh the command that it is serving.
+    Tasks started = WithChildren(servers, 0);
+    std::erase_if(started, [&](uint64_t id) { return servers.contains(id); });
+    AddSection("At the other end of its connections:", StepsOf(servers));
+    AddSection("In the fibers that the other end has started:", StepsOf(started));
+  }
+
+  void AddSection(const std::string& title, const Steps& steps) {
+    const size_t before = text_.size();
+    AddSteps(steps, 2, "");
+    if (text_.size() > before) text_.insert(before, "  " + title + "\n");
   }
 
   /// The stores' own calls that have failed repeatedly, without a success since. Those for a region come first, because

@@ -79,6 +79,31 @@ What client3 waited for since it began put k7 at 2.000 s:
 )");
 }
 
+TEST_CASE("FollowStall: the long polls of a connection do not hide the command that it is serving") {
+  Scene scene;
+  const int client = scene.Spawn("workload");
+  scene.Line("client1", "begin add k1");
+  scene.Work("run 0");
+  const int connection = scene.Spawn("connection");
+  scene.Line("client1/stream1", "stream 9 bytes to node1");
+  for (const int reader : {client, connection}) scene.Work(fmt::format("reads {}", reader));
+  for (const int store : {1, 1, 2, 2, 3, 3}) {
+    scene.Work(fmt::format("run {}", connection));
+    scene.Spawn("follower");
+    scene.Send("node1", fmt::format("Changes store {}", store), false);
+  }
+  scene.Work(fmt::format("run {}", connection));
+  scene.Send("node1", "forward store 3");
+  const int work = scene.Spawn("work");
+  scene.At(9);
+  scene.Line("invariant", "violation unavailable");
+  scene.Work(fmt::format("wait {} 8000000000 0 stream: read @ 0x10", client));
+  scene.Work(fmt::format("wait {} 8000000000 0 the disk @ 0x20", work));
+  const std::string text = scene.Followed("client1 began add k1 at 1.000 s, and had no success by 9.000 s");
+  REQUIRE(text.contains("Changes to store 1"));
+  CHECK(text.find("waited in \"the disk\"") < text.find("Changes to store 1"));
+}
+
 TEST_CASE("FollowStall: an error that the answer hides is shown, and so is the owner of a lock") {
   Scene scene;
   scene.Spawn("workload");
