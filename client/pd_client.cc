@@ -45,7 +45,7 @@ Result<Bytes> CallLeader(Caller& caller, Router& members, const CallRequest& req
 PdClient::PdClient(Runtime& runtime, RpcClient& rpc, std::vector<StoreId> members)
     : runtime_(runtime),
       caller_(runtime, rpc, {.backoff_min = kBackoffMin, .backoff_max = kBackoffMax}),
-      router_(std::move(members), runtime.addresses) {}
+      router_(SilentStoresLast(rpc, std::move(members)), runtime.addresses) {}
 
 Result<Bytes> PdClient::Ask(CallRequest request, Deadline deadline) {
   request.tune_timeout = TunePdAttempt;

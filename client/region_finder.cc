@@ -20,7 +20,7 @@ RegionFinder::RegionFinder(Runtime& runtime, RpcClient& rpc, std::vector<StoreId
     : runtime_(runtime),
       rpc_(rpc),
       attempts_{.attempt_timeout = patience, .attempt_timeout_max = patience_max},
-      router_(std::move(stores), runtime.addresses),
+      router_(SilentStoresLast(rpc, std::move(stores)), runtime.addresses),
       known_(runtime.addresses) {}
 
 Status RegionFinder::Ask(StoreId store, const RegionsRequest& request, Deadline deadline) {

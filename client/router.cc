@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "runtime/address_book.h"
+#include "runtime/rpc/rpc_client.h"
 
 namespace orrery {
 namespace {
@@ -10,6 +11,11 @@ namespace {
 constexpr size_t kDelaysMax = 5;
 
 }  // namespace
+
+std::vector<StoreId> SilentStoresLast(const RpcClient& rpc, std::vector<StoreId> stores) {
+  std::ranges::stable_partition(stores, [&rpc](StoreId store) { return !rpc.IsSilent({NodeIdOf(store)}); });
+  return stores;
+}
 
 Router::Router(std::vector<StoreId> stores, AddressBook& addresses)
     : stores_(std::move(stores)), addresses_(addresses) {

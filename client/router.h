@@ -9,6 +9,11 @@
 namespace orrery {
 
 class AddressBook;
+class RpcClient;
+
+/// Moves the stores that are silent for `rpc` to the end, so that a new client of a process does not wait for those
+/// that have kept its earlier clients waiting.
+std::vector<StoreId> SilentStoresLast(const RpcClient& rpc, std::vector<StoreId> stores);
 
 /// Remembers which store leads, and whom to ask when nobody knows. One per client; never suspends.
 class Router {

@@ -148,6 +148,7 @@ void RpcClient::OnBundleRefused(Endpoint peer) {
 }
 
 void RpcClient::OnResponse(Endpoint from, const RpcResponseFrame& frame, Bytes message) {
+  silent_.erase(from);
   if (frame.id == RpcCallId{.nonce = nonce_, .sequence = 0}) return OnBundleRefused(from);
   const auto found = frame.id.nonce == nonce_ ? pending_.find(frame.id.sequence) : pending_.end();
   const bool awaited = found != pending_.end() && found->second.to == from;
@@ -202,6 +203,7 @@ void RpcClient::OnTimer() {
   for (const auto& [at, sequence] : deadlines_) {
     if (at > now) break;
     expired.push_back(sequence);
+    silent_.insert(pending_.at(sequence).to);
   }
   counts_.timeouts += expired.size();
   for (const uint64_t sequence : expired) {

@@ -99,6 +99,9 @@ class RpcClient {
   void NoteChangeSent() { has_sent_change_ = true; }
   bool has_sent_change() const { return has_sent_change_; }
 
+  /// Whether a call to `peer` has reached its deadline, and no answer to any call has come from there since.
+  bool IsSilent(Endpoint peer) const { return silent_.contains(peer); }
+
   /// Shared by all its users, as its connections are. Calls do not take room by themselves.
   SendWindows& windows() { return windows_; }
   const RpcClientCounts& counts() const { return counts_; }
@@ -146,6 +149,7 @@ class RpcClient {
   Instant armed_at_;
   RpcClientCounts counts_;
   SendWindows windows_;
+  std::set<Endpoint> silent_;
 };
 
 }  // namespace orrery

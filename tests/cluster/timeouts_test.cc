@@ -187,6 +187,20 @@ TEST_CASE("Timeouts: a new client that looks for the leader first is not delayed
   CHECK(unaided_ms >= 500);
 }
 
+TEST_CASE("Timeouts: only the first client of a process waits for a hanging store") {
+  Cluster cluster(AsShipped(true, 1));
+  InitialiseWithKey(cluster);
+  cluster.world().Pause(NodeIdOf(StoreId(1)));
+  cluster.world().RunFor(seconds(20));
+  const auto use_new_clients = [](ClientHost& host) {
+    const std::vector<StoreId> stores{StoreId(1), StoreId(2), StoreId(3)};
+    CHECK(KvClient(host.runtime(), host.rpc(), {.stores = stores}).Get("k", host.DeadlineIn(seconds(10))).ok());
+    CHECK(PdClient(host.runtime(), host.rpc(), stores).GetTimestamp(host.DeadlineIn(seconds(10))).ok());
+  };
+  MillisecondsOn(cluster, 0, use_new_clients);
+  CHECK(MillisecondsOn(cluster, 0, use_new_clients) < 500);
+}
+
 void CheckFailsInTime(Cluster& cluster, size_t client, const ClientCall& call) {
   CAPTURE(client);
   CAPTURE(call.name);
