@@ -55,9 +55,10 @@ void NodeClock::StartMachine(uint64_t machine_life, int64_t now_nanos) {
 }
 
 int64_t NodeClock::Stretch(int64_t span_nanos) const {
-  if (span_nanos < kShortSpanNanos && span_nanos > -kShortSpanNanos && IsSmall(drift_ppb_))
-    return span_nanos + span_nanos * drift_ppb_ / kBillion;
-  return span_nanos + static_cast<int64_t>(static_cast<__int128>(span_nanos) * drift_ppb_ / kBillion);
+  const int64_t drift_ppb = DriftOver(span_nanos);
+  if (span_nanos < kShortSpanNanos && span_nanos > -kShortSpanNanos && IsSmall(drift_ppb))
+    return span_nanos + span_nanos * drift_ppb / kBillion;
+  return span_nanos + static_cast<int64_t>(static_cast<__int128>(span_nanos) * drift_ppb / kBillion);
 }
 
 Instant NodeClock::MonotonicAt(int64_t now_nanos) const {
@@ -72,27 +73,29 @@ int64_t NodeClock::ReachedAt(Instant at) const {
   if (at == Instant::Max()) return std::numeric_limits<int64_t>::max();
   int64_t ahead = 0;
   if (__builtin_sub_overflow(at.nanos(), base_monotonic_nanos_, &ahead)) return std::numeric_limits<int64_t>::max();
-  if (ahead <= 0) return base_virtual_nanos_;
   int64_t reached = 0;
-  if (ahead < kShortSpanNanos && IsSmall(drift_ppb_)) {
+  if (ahead >= 0 && ahead < kShortSpanNanos && IsSmall(drift_ppb_)) {
     // Newton's steps: each shrinks the error by the drift.
     reached = base_virtual_nanos_ + ahead;
     for (int i = 0; i < kNewtonSteps; ++i) reached += (at - MonotonicAt(reached)).count();
   } else {
-    const __int128 exact = static_cast<__int128>(ahead) * kBillion / (kBillion + drift_ppb_) + base_virtual_nanos_;
+    const __int128 exact =
+        static_cast<__int128>(ahead) * kBillion / (kBillion + DriftOver(ahead)) + base_virtual_nanos_;
+    if (exact <= 0) return 0;
     if (exact >= std::numeric_limits<int64_t>::max() - 4) return std::numeric_limits<int64_t>::max();
     reached = static_cast<int64_t>(exact);
   }
   while (MonotonicAt(reached) < at) ++reached;
-  while (reached > base_virtual_nanos_ && MonotonicAt(reached - 1) >= at) --reached;
+  while (reached > 0 && MonotonicAt(reached - 1) >= at) --reached;
   return reached;
 }
 
-void NodeClock::SetDrift(int64_t drift_ppb, int64_t now_nanos) {
+void NodeClock::SetDrift(int64_t drift_ppb, int64_t from_nanos) {
   ORRERY_ASSERT(drift_ppb > -kBillion / 2);
   ORRERY_ASSERT(drift_ppb < kBillion / 2);
-  base_monotonic_nanos_ = MonotonicAt(now_nanos).nanos();
-  base_virtual_nanos_ = now_nanos;
+  base_monotonic_nanos_ = MonotonicAt(from_nanos).nanos();
+  if (from_nanos > base_virtual_nanos_) earlier_drift_ppb_ = drift_ppb_;
+  base_virtual_nanos_ = from_nanos;
   drift_ppb_ = drift_ppb;
 }
 

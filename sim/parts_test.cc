@@ -86,6 +86,19 @@ TEST_CASE("NodeClock: runs on through changes of rate; starts cover old uptimes"
   CHECK(days.contains(800));  // more than two years
 }
 
+TEST_CASE("NodeClock: until a change of rate takes effect, it keeps its readings and wakes sleepers on time") {
+  const Choices choices({.seed = 1});
+  NodeClock clock({}, choices, Hash64("node1"));
+  clock.StartMachine(1, 0);
+  clock.SetDrift(0, 0);
+  const Instant reading = clock.MonotonicAt(1'000'000);
+  for (const int64_t drift_ppb : {40'000'000, -40'000'000}) {
+    clock.SetDrift(drift_ppb, 4'000'000'000);
+    CHECK(clock.MonotonicAt(1'000'000) == reading);
+    CHECK(clock.ReachedAt(reading) == 1'000'000);
+  }
+}
+
 TEST_CASE("EventFile: what is written is read, and the first difference is named") {
   const std::string path = "/tmp/orrery-event-file-test." + std::to_string(Mix64(reinterpret_cast<uintptr_t>(&path)));
   Actor node("node1/boot1");
