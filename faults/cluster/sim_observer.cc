@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "faults/invariants/store_inspection.h"
 #include "sim/disk/sim_disk.h"
 
 namespace orrery::faults {
@@ -54,6 +55,10 @@ Duration SimObserver::RenewedLockTtl(uint64_t start_timestamp) const {
     if (host != nullptr) longest = std::max(longest, host->tap().RenewedTtl(start_timestamp));
   }
   return longest;
+}
+
+bool SimObserver::WasLookedUp(uint64_t start_timestamp) const {
+  return cluster_.invariants().Get<StoreInspection>().tracer().WasLookedUp(start_timestamp);
 }
 
 uint64_t SimObserver::Duplicates() const {

@@ -29,6 +29,7 @@ class SimObserver final : public ClusterObserver {
   uint64_t Duplicates() const override;
   uint64_t Restarts() const override;
   Duration RenewedLockTtl(uint64_t start_timestamp) const override;
+  bool WasLookedUp(uint64_t start_timestamp) const override;
   Duration LongestCalm(Duration span) const override { return longest_calm_(span); }
 
  private:

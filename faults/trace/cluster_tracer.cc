@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <map>
+#include <set>
 
 #include "api/keys/keys.h"
 #include "api/protocol/request_observer.h"
@@ -70,6 +71,7 @@ class ClusterTracer::State {
   RowTracer rows{has_trace() ? write : nullptr, report, audit, answers, ledger, &requests};
   std::map<StoreId, std::unique_ptr<StoreObserver>> stores;
   std::map<StoreId, LateRequestInvariant> pauses;
+  std::set<uint64_t> looked_up;  ///< The start timestamps of transactions.
 };
 
 class ClusterTracer::State::StoreTracer final : public StoreObserver, public RequestObserver {
@@ -81,6 +83,12 @@ class ClusterTracer::State::StoreTracer final : public StoreObserver, public Req
     if (const auto range = DeletedRangeOf(request)) state_.audit.Exempt(range->first, range->second);
     if (const std::string late = state_.pauses.at(store_).OnRequest(state_.world.Now(), method); !late.empty()) {
       Mine().report("late-request", late, "");
+    }
+    // Only generated requests name their source.
+    if (const auto* const lookup = dynamic_cast<const kvrpcpb::CheckTxnStatusRequest*>(&request);
+        lookup != nullptr && lookup->context().request_source().empty()) {
+      const sim::HeapAccount::Scope not_the_stores(0);
+      state_.looked_up.insert(lookup->lock_ts());
     }
     OnReply judge = AuditOfReply(method, request);
     if (!state_.has_trace()) return judge;
@@ -223,6 +231,10 @@ ClusterTracer::~ClusterTracer() = default;
 
 void ClusterTracer::ExemptAllKeys() {
   state_->audit.Exempt("", "");
+}
+
+bool ClusterTracer::WasLookedUp(uint64_t start_timestamp) const {
+  return state_->looked_up.contains(start_timestamp);
 }
 
 PromiseLedger& ClusterTracer::ledger() {

@@ -29,6 +29,8 @@ class ClusterTracer {
   void Look();
   /// As VersionAudit::Exempt, for all keys.
   void ExemptAllKeys();
+  /// As ClusterObserver::WasLookedUp.
+  bool WasLookedUp(uint64_t start_timestamp) const;
   /// For StateChecker. Lives as long as the tracer.
   PromiseLedger& ledger();
 

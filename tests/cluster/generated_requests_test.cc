@@ -259,6 +259,28 @@ TEST_CASE("Generated requests: the workload reports data that its requests did n
   });
 }
 
+TEST_CASE("Generated requests: a reader that pushes or resolves the locks of an episode causes no alarm") {
+  SingleStore store(false, 1);
+  store.RunClient([](WorkloadClient& client) {
+    const auto read_locked_key = [&](const ModelledMethod&, const Message& request, const StoreAnswer&) {
+      const auto* const prewrite = dynamic_cast<const kvrpcpb::PrewriteRequest*>(&request);
+      if (prewrite == nullptr || prewrite->mutations().empty()) return;
+      const Deadline soon = Deadline::After(client.runtime.clock.Now(), milliseconds(100));
+      const Timestamp now = client.transactions->Now(InAMinute(client)).value();
+      client.transactions->At(now).Get(prewrite->mutations(0).key(), soon).status().IgnoreError();
+    };
+    EpisodeRunner runner;
+    for (uint32_t number = 0; number < 50; ++number) {
+      const EpisodePlan plan{.area = {.prefix = kGeneratedKeyPrefix + std::to_string(number) + "/"},
+                             .requests = 40,
+                             .listener = read_locked_key};
+      const Status status = runner.Run(client, plan, Random(number), InAMinute(client));
+      CHECK_MESSAGE(status.code() != StatusCode::kCorruption, status.ToString());
+    }
+  });
+  CHECK(store.ProbeCount("workload.requests.lock_met_by_other") > 0);
+}
+
 TEST_CASE("RegionChannel: it finds a region that was split, although the store that it asks first is cut off") {
   Cluster cluster({.clients = 1, .placement = true});
   REQUIRE(cluster.Initialise().ok());

@@ -55,6 +55,9 @@ class ClusterObserver {
   virtual uint64_t Restarts() const = 0;
   /// The longest TTL that a store has acknowledged to a heartbeat of this transaction; zero if there is none.
   virtual Duration RenewedLockTtl(uint64_t start_timestamp) const = 0;
+  /// Whether any store has been asked for the state of this transaction, other than by a generated request. Whoever
+  /// meets a lock asks that before it pushes or resolves the lock.
+  virtual bool WasLookedUp(uint64_t start_timestamp) const = 0;
   /// The longest stretch within the last `span` in which no fault, and no recovery from one, hindered any request. Zero
   /// if a fault closed connections.
   virtual Duration LongestCalm(Duration span) const = 0;

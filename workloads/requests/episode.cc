@@ -212,7 +212,7 @@ Result<std::vector<uint64_t>> Episode::TakeTimestamps() {
     if (!last.ok()) return DeadlinePassed(last.status());
     for (uint64_t below = kTimestampsPerBatch; below-- > 0;) timestamps.push_back(*last - below);
   }
-  first_timestamp_ = timestamps.front();
+  timestamps_ = timestamps;
   return timestamps;
 }
 
@@ -465,10 +465,15 @@ Status Episode::UnlessExplained(const Status& mismatch) {
   if (Duplicates() != duplicates_before_ && !IsWrongDespiteDuplicates()) {
     return ModelUndefined("the network has delivered a message twice");
   }
-  if (first_timestamp_ == 0) return mismatch;
+  if (timestamps_.empty()) return mismatch;
+  const auto was_looked_up = [this](uint64_t start) { return client_.observer->WasLookedUp(start); };
+  if (client_.observer != nullptr && log_.back().is_for_model && std::ranges::any_of(timestamps_, was_looked_up)) {
+    ORRERY_PROBE(client_.runtime.probes, "workload.requests.lock_met_by_other");
+    return ModelUndefined("another reader, such as a backup of all keys, has met a lock of the episode");
+  }
   const Result<Timestamp> now = client_.pd->GetTimestamp(deadline_);
   if (!now.ok()) return DeadlinePassed(now.status());
-  if (milliseconds(PhysicalMs(*now) - PhysicalMs(Timestamp(first_timestamp_))) < client_.retention) return mismatch;
+  if (milliseconds(PhysicalMs(*now) - PhysicalMs(Timestamp(timestamps_[0]))) < client_.retention) return mismatch;
   return ModelUndefined("garbage collection may have overtaken the episode");
 }
 

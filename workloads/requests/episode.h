@@ -99,8 +99,8 @@ class Episode {
   ClusterTime::Mark began_;
   Duration pauses_left_ = plan_.expiry_pauses;
   bool owes_large_value_ = plan_.has_large_value;
-  uint64_t first_timestamp_ = 0;
-  bool is_state_known_ = true;  ///< False: a refused request may have been applied in part.
+  std::vector<uint64_t> timestamps_;  ///< Ascending. Empty in an episode of raw requests.
+  bool is_state_known_ = true;        ///< False: a refused request may have been applied in part.
   /// A request and its answer, which are formatted only if a violation is reported.
   struct Logged {
     const ModelledMethod* method;
