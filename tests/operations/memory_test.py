@@ -2,11 +2,13 @@
 
 import concurrent.futures
 import contextlib
+import json
 import random
 import subprocess
 
 import http2
 from cluster_case import ORRERY, ClusterCase, main
+from clusters import PATIENCE_SECONDS
 from common import capture
 from resp import Redis
 
@@ -106,13 +108,16 @@ class Memory(ClusterCase):
     def test_raw_writes_and_scans(self):
         cluster = self.start(1)
 
-        def bench(mix, seconds=2):
-            done = capture([ORRERY, "bench", mix, "-c", cluster.config, "--value-bytes", MIB, "--keys", 20, "--seconds", seconds])
-            return bench(mix, 2 * seconds) if "no operation ended" in done.errors and seconds < 16 else done
+        def bench(mix):
+            return capture([ORRERY, "bench", mix, "-c", cluster.config, "--value-bytes", MIB, "--keys", 20, "--clients", 64,
+                            "--warmup", 0, "--seconds", 3, "--timeout", PATIENCE_SECONDS, "-o", "json"])
 
         for mix in ("put", "get"):
             for load in together(4, lambda _, mix=mix: bench(mix)):
                 self.assertEqual(load.exit_code, 0, load.errors)
+                counts = json.loads(load.output)
+                self.assertEqual(counts["errors"], 0, mix)  # The store makes requests wait, but starves none.
+                self.assertGreaterEqual(counts[mix]["count"], 64)
             self.check(f"native {mix}")
         region = self.regions()[0]
         context = field(1, field(1, region["id"]))
