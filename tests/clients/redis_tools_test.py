@@ -20,6 +20,8 @@ TYPED = [
     ("FLUSHALL", "OK"),
     ("DBSIZE", "0"),
 ]
+BENCHMARKS = ["ping", "set", "get", "incr", "lpush", "rpush", "lpop", "rpop", "sadd", "hset", "spop", "zadd", "zpopmin",
+              "lrange_100", "mset"]
 
 
 def run_cli(address):
@@ -40,14 +42,13 @@ def run_cli(address):
 def run_benchmark(address):
     """A little of it: every command that it knows and we have, also in pipelines."""
     host, port = address.split(",")[0].rsplit(":", 1)
-    tests = "ping,set,get,incr,lpush,rpush,lpop,rpop,sadd,hset,spop,zadd,zpopmin,lrange_100,mset"
-    done = subprocess.run(["redis-benchmark", "-h", host, "-p", port, "-t", tests, "-n", "500", "-c", "10", "-P", "4", "-r",
-                           "1000", "--csv"], capture_output=True, text=True, timeout=PATIENCE_SECONDS)
-    lines = done.stdout.strip().splitlines()
-    if done.returncode != 0 or len(lines) < len(tests.split(",")) or "rror" in done.stdout + done.stderr:
-        print(f"FAIL redis-benchmark: {done.returncode} {done.stdout[-300:]!r} {done.stderr[-300:]!r}")
-        return 1
-    print(f"redis-benchmark: {len(lines) - 1} kinds of commands")
+    for test in BENCHMARKS:
+        done = subprocess.run(["redis-benchmark", "-h", host, "-p", port, "-t", test, "-n", "500", "-c", "10", "-P", "4", "-r",
+                               "1000", "--csv"], capture_output=True, text=True, timeout=PATIENCE_SECONDS)
+        if done.returncode != 0 or f'\n"{test.upper()}' not in done.stdout or "rror" in done.stdout + done.stderr:
+            print(f"FAIL redis-benchmark {test}: {done.returncode} {done.stdout[-300:]!r} {done.stderr[-300:]!r}")
+            return 1
+    print(f"redis-benchmark: {len(BENCHMARKS)} kinds of commands")
     return 0
 
 
