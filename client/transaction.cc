@@ -278,6 +278,7 @@ Result<Timestamp> Transaction::Commit(Deadline deadline) {
     End();
     return start();
   }
+  reserved_until_ = nullptr;
   if (!keeper_.running()) StartKeeper(plan.primary);
   orrery::Commit commit(parts_, std::move(plan));
   Result<Timestamp> outcome = [&] {
@@ -317,6 +318,7 @@ void Transaction::KeepAlive(const Bytes& primary) {
   const Duration pause = options_.lock_life / 3;
   while (true) {
     parts_.runtime.scheduler.SleepFor(pause);
+    if (reserved_until_ != nullptr && reserved_until_->PassedAt(parts_.runtime.clock.Now())) continue;
     // Legal: a beat may get lost, as may all of them.
     if (parts_.runtime.probes.Buggify("client.txn.beat_lost", 0.7)) continue;
     const Duration life = parts_.runtime.clock.Now() - began_ + options_.lock_life;

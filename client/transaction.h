@@ -73,7 +73,10 @@ class Transaction {
   /// reads the state as of having got them. Keys that begin with one of these are not checked for conflicts, so all
   /// their writers must write or lock that one too. After an error it can only be rolled back. Requires: nothing was
   /// read or written, and no key begins with another.
-  Status Reserve(const std::vector<Bytes>& keys, Deadline deadline);
+  ///
+  /// Until the commit begins, the locks are kept alive only while `wanted_until` has not passed, so that a caller that
+  /// hangs does not block others. The caller may move that deadline, which outlives the transaction. Null means none.
+  Status Reserve(const std::vector<Bytes>& keys, Deadline deadline, const Deadline* wanted_until = nullptr);
 
   /// For a caller that retries conflicts: Commit fails with kConflict rather than wait for a pessimistic lock while it
   /// holds prewritten keys. The owner may be waiting for those in Reserve, unseen by deadlock detection.
@@ -150,7 +153,8 @@ class Transaction {
   bool open_ = true;
   bool frees_space_ = false;
   TransactionFailure failure_ = TransactionFailure::kNone;
-  Task keeper_;  ///< Tells the primary's region that the transaction is alive.
+  const Deadline* reserved_until_ = nullptr;  ///< See Reserve.
+  Task keeper_;                               ///< Tells the primary's region that the transaction is alive.
 };
 
 /// The transactional API of a cluster that has a placement driver. Many fibers may share one client; it outlives its

@@ -161,10 +161,11 @@ Status Transaction::Acquire(const std::vector<Bytes>& keys, bool must_be_absent,
   return end(parts_.regions.ForEachRegion(std::move(wanted), ask, deadline));
 }
 
-Status Transaction::Reserve(const std::vector<Bytes>& keys, Deadline deadline) {
+Status Transaction::Reserve(const std::vector<Bytes>& keys, Deadline deadline, const Deadline* wanted_until) {
   ORRERY_ASSERT(!options_.pessimistic && !reserves_ && buffer_.writes().empty());
   for (const Bytes& key : keys) ORRERY_RETURN_IF_ERROR(CheckWrite(key, ""));
   reserves_ = true;
+  reserved_until_ = wanted_until;
   ORRERY_RETURN_IF_ERROR(Acquire(keys, false, deadline));
   ClearInSlices(locked_);
   ORRERY_ASSIGN_OR_RETURN(const Timestamp now, parts_.pd.GetTimestamp(deadline));

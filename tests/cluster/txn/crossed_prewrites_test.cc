@@ -37,6 +37,28 @@ TEST_CASE("Lock waits: a request that waits for a lock does not keep the holder'
   });
 }
 
+TEST_CASE("Lock waits: a reserved key is kept while its deadline moves, and lost when its holder hangs") {
+  Cluster cluster({.placement = true});
+  TellWith(cluster, [&](const TransactionScene& scene) {
+    scene.runtime.scheduler.SleepFor(seconds(10));
+    const auto write = [&](const Bytes& value) {
+      const Deadline deadline = scene.In(seconds(8));
+      const auto txn = scene.transactions.Begin({.pessimistic = true}, deadline).value();
+      return txn->Put("key", value, deadline).ok() && txn->Commit(deadline).ok();
+    };
+    Deadline wanted_until = scene.In(seconds(1));
+    const auto holder = scene.transactions.Begin({}, wanted_until).value();
+    REQUIRE(holder->Reserve({"key"}, wanted_until, &wanted_until).ok());
+    wanted_until = scene.In(seconds(9));
+    CHECK_FALSE(write("early"));
+    CHECK(write("late"));
+    const Deadline deadline = scene.In(seconds(30));
+    REQUIRE(holder->Put("key", "held", deadline).ok());
+    CHECK(holder->Commit(deadline).code() == StatusCode::kConflict);
+    CHECK(scene.transactions.At(scene.transactions.Now(deadline).value()).Get("key", deadline).value() == "late");
+  });
+}
+
 TEST_CASE("Crossed prewrites: of two optimistic transactions that block each other, the older gives way") {
   for (const bool async_commit : {false, true}) {
     Cluster cluster({.placement = true});
