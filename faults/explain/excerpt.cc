@@ -53,7 +53,7 @@ class ExcerptChooser {
       ChooseLanes();
     }
     ChooseDisks();
-    ChooseRestarts();
+    ChooseOwnFaults();
     ChooseNotes();
     ChooseCauses();
     if (!chosen_.empty()) ChooseContext();
@@ -183,12 +183,14 @@ class ExcerptChooser {
     for (const std::string_view kind : {"disk_error", "lost", "dropped"}) take(count_ / 8, kind);
   }
 
-  /// The last restart of each of the subject's stores, which the later faults of other stores would crowd out.
-  void ChooseRestarts() {
+  /// The last restart of each of the subject's stores, which the later faults of other stores would crowd out, and the
+  /// last faults that the world itself did to it, such as a pause within a turn.
+  void ChooseOwnFaults() {
     for (const std::string& lane : subject_.lanes) {
       TakeAround(2, 0, [&](const TimelineEvent& event) {
         return event.lane == lane && IsFault(event) && event.kind != "disk_error";
       });
+      TakeAround(2, 0, [&](const TimelineEvent& event) { return event.lane == lane && event.kind == "fault"; });
     }
   }
 

@@ -160,6 +160,19 @@ TEST_CASE("Explain: a wiped disk is pointed out if the witness names its store")
   }
 }
 
+TEST_CASE("Explain: a pause within a turn is shown if the witness names its store") {
+  Timeline timeline{.words = "region 7: the lease of store 1 overlaps a later term"};
+  timeline.events = ParseTrace(
+      "1.0 7 node1/boot1 fault fresh_jump 4096 ms within a turn\n"
+      "1.5 8 node3/boot1 fault fresh_jump 2 ms within a turn\n"
+      "2.0 9 node2/boot1 leader region 7 term 3 peer 2\n"
+      "3.0 50 invariant violation x\n");
+  MarkWitness(timeline, 0);
+  const Result<std::string> text = Explain(timeline, {});
+  CHECK(Shows(text, "fresh_jump 4096 ms"));
+  CHECK(!Shows(text, "fresh_jump 2 ms"));
+}
+
 TEST_CASE("MarkWitness: a wrong final read is dated by its reply") {
   Timeline timeline{.words = "bank: T1 by bank0/final (start_ts 2000000000000)"};
   timeline.events = ParseTrace(
