@@ -24,6 +24,7 @@
 #include "sim/inside_node.h"
 #include "sim/trace.h"
 #include "sim/world.h"
+#include "workloads/requests/region_channel.h"
 
 namespace orrery::faults {
 
@@ -84,9 +85,8 @@ class ClusterTracer::State::StoreTracer final : public StoreObserver, public Req
     if (const std::string late = state_.pauses.at(store_).OnRequest(state_.world.Now(), method); !late.empty()) {
       Mine().report("late-request", late, "");
     }
-    // Only generated requests name their source.
     if (const auto* const lookup = dynamic_cast<const kvrpcpb::CheckTxnStatusRequest*>(&request);
-        lookup != nullptr && lookup->context().request_source().empty()) {
+        lookup != nullptr && lookup->context().request_source() != kGeneratedRequestSource) {
       const sim::HeapAccount::Scope not_the_stores(0);
       state_.looked_up.insert(lookup->lock_ts());
     }
