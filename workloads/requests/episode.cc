@@ -202,9 +202,8 @@ Status Episode::Run() {
   return {StatusCode::kCorruption, Abridged(report)};
 }
 
-Result<std::vector<uint64_t>> Episode::TakeTimestamps() {
+Status Episode::TakeTimestamps() {
   std::vector<uint64_t> timestamps;
-  if (plan_.area.mode == KeyMode::kRaw) return std::vector<uint64_t>{1, 2, 3, 4};  // For fields that nothing reads.
   for (int batch = 0; batch < 2; ++batch) {
     if (batch > 0) client_.runtime.scheduler.SleepFor(kTimestampGap);
     const Result<uint64_t> last = client_.pd->Call<uint64_t>(
@@ -212,8 +211,8 @@ Result<std::vector<uint64_t>> Episode::TakeTimestamps() {
     if (!last.ok()) return DeadlinePassed(last.status());
     for (uint64_t below = kTimestampsPerBatch; below-- > 0;) timestamps.push_back(*last - below);
   }
-  timestamps_ = timestamps;
-  return timestamps;
+  timestamps_ = std::move(timestamps);
+  return Status::Ok();
 }
 
 const ModelledMethod& Episode::DrawMethod(std::optional<StoreMethod> successor) {
@@ -232,8 +231,10 @@ Status Episode::SendAll() {
   const Instant began = client_.runtime.clock.Now();
   const Instant half_time = began + (deadline_.at() - began) / 2;
   if (plan_.splits) SplitAtBorders();
-  ORRERY_ASSIGN_OR_RETURN(std::vector<uint64_t> timestamps, TakeTimestamps());
-  RequestVocabulary vocabulary = VocabularyOf(plan_.area, std::move(timestamps));
+  const bool is_raw = plan_.area.mode == KeyMode::kRaw;
+  if (!is_raw) ORRERY_RETURN_IF_ERROR(TakeTimestamps());
+  // Raw requests have timestamps only in fields that nothing reads.
+  RequestVocabulary vocabulary = VocabularyOf(plan_.area, is_raw ? std::vector<uint64_t>{1, 2, 3, 4} : timestamps_);
   vocabulary.probes = &client_.runtime.probes;
   uint32_t requests = plan_.requests;
   const bool expires = plan_.expiry_pauses > Duration::zero();

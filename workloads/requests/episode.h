@@ -67,7 +67,7 @@ class Episode {
   using Message = google::protobuf::Message;
 
   /// All of these suspend. kCancelled ends the episode without a verdict.
-  Result<std::vector<uint64_t>> TakeTimestamps();
+  Status TakeTimestamps();
   Status SendAll();
   void SplitAtBorders();
   void PauseForExpiry();
