@@ -59,7 +59,8 @@ Status RunBench(Session& session, const BenchArguments& arguments) {
   if (counts.puts.count() + counts.gets.count() == 0) {
     if (IsAccessDenied(counts.first_error)) return counts.first_error;
     if (counts.first_error.ok()) return Status(StatusCode::kUnavailable, "no operation ended within --seconds");
-    return Status(StatusCode::kUnavailable, "no operation succeeded; first error: " + counts.first_error.ToString());
+    return Status(StatusCode::kUnavailable,
+                  "no operation that began within --seconds succeeded; first error: " + counts.first_error.ToString());
   }
   return Status::Ok();
 }
