@@ -21,10 +21,12 @@ void ReportUnservedShards(const ClusterFindings& findings, const StoreFindings& 
   for (const StoreFindings& other : findings.stores) {
     if (other.reached.ok() || shards == 0 || ShardNumberOf(other.overview.address, first.overview.address) != shards)
       continue;
-    problems.push_back({Severity::kNotice, "shard_not_served",
-                        fmt::format("store {} has the address of shard {} of store {}, which runs no such shard",
-                                    other.overview.store.value(), shards, first.overview.store.value()),
-                        "if it was one, raise --shards again, or drain and remove it"});
+    problems.push_back(
+        {Severity::kNotice, "shard_not_served",
+         fmt::format("the address of store {} would also fit shard {} of store {}, which runs no such shard",
+                     other.overview.store.value(), shards, first.overview.store.value()),
+         "if it is a store of its own, just start it; only if it was that shard, raise --shards again, or drain and "
+         "remove it"});
   }
 }
 
