@@ -316,6 +316,7 @@ void Transaction::StartKeeper(const Bytes& primary) {
 /// A lock lives for so long since the transaction's start. The first beat comes long before it would end.
 void Transaction::KeepAlive(const Bytes& primary) {
   const Duration pause = options_.lock_life / 3;
+  // lint: allow(retry_loop) It repeats until the transaction ends, and a deadline that has passed may still move.
   while (true) {
     parts_.runtime.scheduler.SleepFor(pause);
     if (reserved_until_ != nullptr && reserved_until_->PassedAt(parts_.runtime.clock.Now())) continue;
