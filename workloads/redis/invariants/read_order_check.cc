@@ -22,10 +22,12 @@ constexpr uint64_t kPushAheadMs = 50;
 /// Its commit timestamp; zero if it has not committed, or nobody knows.
 Timestamp CreateString(const ManualTransaction& writer, bool is_pushed, Deadline deadline) {
   if (is_pushed) {
+    // A read pushes all commits at its store. One from the future is not repeatable across a change of leader, so it
+    // asks for a neighbouring row that nobody writes.
     kvrpcpb::GetRequest ahead;
-    ahead.set_key(writer.primary);
+    ahead.set_key(writer.primary + "ahead");
     ahead.set_version(MakeTimestamp(PhysicalMs(writer.start) + kPushAheadMs, 0).value());
-    writer.Send<kvrpcpb::GetResponse>(StoreMethod::kKvGet, writer.primary, ahead, deadline).status().IgnoreError();
+    writer.Send<kvrpcpb::GetResponse>(StoreMethod::kKvGet, ahead.key(), ahead, deadline).status().IgnoreError();
   }
   kvrpcpb::PrewriteRequest request;
   request.set_start_version(writer.start.value());
