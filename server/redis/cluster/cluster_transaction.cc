@@ -54,15 +54,15 @@ Result<T> RedisClusterTransaction::Checked(Result<T> read) const {
   return Status(StatusCode::kConflict, std::string(read.status().message()));
 }
 
-Status RedisClusterTransaction::Reserve(const std::vector<Bytes>& places, const Deadline& deadline) {
+Status RedisClusterTransaction::Reserve(const std::vector<Bytes>& places, const Deadline* deadline) {
   const auto is_valid = [](const Bytes& place) { return place.size() <= kKeyBytesMax; };
   if (places.size() > RegionCaller::kRequestKeysMax || !std::ranges::all_of(places, is_valid)) return Status::Ok();
   const ScopedStage stage("key wait");
   ORRERY_PROBE(runtime_.probes, "redis.keys_reserved");
   reserves_ = true;
-  const Deadline patience = deadline.Earlier(Deadline::After(runtime_.clock.Now(), kReserveTimeout.Get()));
+  const Deadline patience = deadline->Earlier(Deadline::After(runtime_.clock.Now(), kReserveTimeout.Get()));
   // A read of this store's disk ignores deadlines, and may hang while the event loop could still renew the locks.
-  const Status status = transaction_->Reserve(places, patience, &deadline);
+  const Status status = transaction_->Reserve(places, patience, deadline);
   return status.ok() ? status : Status(StatusCode::kConflict, std::string(status.message()));
 }
 

@@ -20,7 +20,7 @@ class RedisClusterTransaction final : public RedisStorageTransaction {
   RedisClusterTransaction(TransactionClient& client, RedisLocalLeaders* leaders, Timestamp start);
 
   Timestamp start() const override { return transaction_->reads_at(); }
-  Status Reserve(const std::vector<Bytes>& places, const Deadline& deadline) override;
+  Status Reserve(const std::vector<Bytes>& places, const Deadline* deadline) override;
   Result<std::optional<Bytes>> Get(const Bytes& key, Deadline deadline) override;
   Result<std::map<Bytes, Bytes>> BatchGet(const std::vector<Bytes>& keys, Deadline deadline) override;
   Result<std::map<Bytes, Bytes>> BatchGetHeads(const std::vector<Bytes>& keys, uint32_t head_bytes,

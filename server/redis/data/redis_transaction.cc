@@ -150,7 +150,7 @@ Status RedisTransaction::Hold(size_t bytes) {
 Status RedisTransaction::Begin() {
   if (transaction_ != nullptr) return Status::Ok();
   ORRERY_ASSIGN_OR_RETURN(transaction_, FromStorage(storage_.Begin(deadline_)));
-  return reserves_ == nullptr ? Status::Ok() : transaction_->Reserve(*reserves_, deadline_);
+  return reserves_ == nullptr ? Status::Ok() : transaction_->Reserve(*reserves_, &deadline_);
 }
 
 bool RedisTransaction::BeginUntimed() {

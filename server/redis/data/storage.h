@@ -63,7 +63,7 @@ class RedisStorageTransaction {
   /// For one that keeps losing to other processes: waits until it has these records for itself, which moves start().
   /// kConflict: it waited too long. Requires: it is the first call. Others may take the records once `deadline` has
   /// passed. The caller may move that deadline, which outlives the transaction.
-  virtual Status Reserve(const std::vector<Bytes>& /*places*/, const Deadline& /*deadline*/) { return Status::Ok(); }
+  virtual Status Reserve(const std::vector<Bytes>& /*places*/, const Deadline* /*deadline*/) { return Status::Ok(); }
   /// For one that is untimed: the reads from now on need not see the same state as those before, only no earlier one.
   virtual void AllowLaterSnapshot() {}
   /// nullopt: there is none.
