@@ -515,6 +515,43 @@ TEST_CASE("R24: a candidate that learns that its configuration is over gives up 
   REQUIRE(group.raft(1).Campaign().ok());
 }
 
+/// Peer 1 leads a group of two voters, and has proposed to promote the learner 3. Both others hold that entry, and
+/// their answers are on the wire.
+void ProposePromotion(TestGroup& group) {
+  group.Elect(1);
+  REQUIRE(group.raft(1).ProposeConfChange(ConfChange{.steps = {AddLearner(3)}}).ok());
+  group.Settle();
+  group.Beat(1);
+  REQUIRE(group.raft(1).ProposeConfChange(ConfChange{.steps = {AddVoter(3)}}).ok());
+  group.Pump(1);
+  group.Deliver(TakeAll<AppendRequest>(group));
+}
+
+TEST_CASE("Raft: every peer stores that a change of members is committed, although no entry follows it") {
+  TestGroup group(2, {}, 1);
+  ProposePromotion(group);
+  group.Settle();
+  for (const uint64_t peer : {1, 2, 3}) {
+    CHECK(group.node(peer).disk().hard_state().commit == group.raft(1).View().last_index);
+  }
+  CHECK(group.verdict.ToString() == "OK");
+}
+
+TEST_CASE("Raft: the old majority is needed while only a lost leader knows that a promotion is committed") {
+  TestGroup group(2, {}, 1);
+  ProposePromotion(group);
+  group.Deliver(TakeAll<AppendResponse>(group));
+  REQUIRE(group.raft(1).conf().IsVoter(PeerId(3)));
+  group.wire.clear();
+  group.node(1).Crash();
+  for (uint32_t tick = 0; tick < 20 * group.options.election_ticks; ++tick) {
+    for (const uint64_t peer : {2, 3}) group.Tick(peer, 1);
+    group.Settle();
+  }
+  for (const uint64_t peer : {2, 3}) CHECK(group.raft(peer).role() != Role::kLeader);
+  CHECK(group.verdict.ToString() == "OK");
+}
+
 TEST_CASE("Raft: a leader that hears of acknowledged entries which it lacks stops instead of losing them") {
   TestGroup group(3, Plain());
   group.raft(1).Step(To1(2, 2, HeartbeatRequest{.commit = LogIndex(9)})).IgnoreError();

@@ -87,6 +87,8 @@ Status RaftInvariants::CheckState(const Raft& raft) {
     facts.Expect(p.state == ProgressState::kReplicate || p.inflights.size() == 0, "only replication pipelines");
   }
   facts.Expect(raft.persisted_number_ <= raft.last_number_, "nothing is persisted before it was asked for");
+  facts.Expect(raft.handed_confs_.empty() || raft.handed_confs_.back().index <= raft.stored_commit_,
+               "who applies a change of members stores that it is committed");
   for (const Raft::Held& held : raft.held_) {
     facts.Expect(held.number > raft.persisted_number_, "a message is not held longer than its promise needs");
     facts.Expect(held.number <= raft.last_number_ || raft.HasUntaken(), "a held message waits for a Ready that comes");

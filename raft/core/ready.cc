@@ -35,7 +35,9 @@ Ready Raft::TakeReady() {
 }
 
 void Raft::TakeForStorage(Ready& ready) {
-  if (HasUntaken()) {
+  // A crash may undo what was applied. A peer that also forgot the commit would count votes among the old members.
+  const bool may_forget_members = !ready.conf_changes.empty() && ready.conf_changes.back().index > stored_commit_;
+  if (HasUntaken() || may_forget_members) {
     last_number_ = last_number_.Next();
     ready.number = last_number_;
     Unpersisted record{.number = last_number_, .last = LogIndex(), .snapshot = LogIndex()};

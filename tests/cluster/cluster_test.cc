@@ -239,6 +239,21 @@ TEST_CASE("Cluster: a leader lost at any moment of a removal leaves the others a
   }
 }
 
+TEST_CASE("Cluster: an idle group that has grown survives a power loss from which a founder does not return") {
+  for (const uint64_t founders : {1, 2}) {
+    CAPTURE(founders);
+    Cluster cluster({.stores = 3, .founders = founders});
+    REQUIRE(cluster.Initialise().ok());
+    REQUIRE(cluster.Put("a", "1").ok());
+    REQUIRE(cluster.Change({k2, k3}, {}).ok());
+    cluster.world().RunFor(seconds(5));
+    for (const StoreId store : {k1, k2, k3}) cluster.Crash(store);
+    for (const StoreId store : {k2, k3}) cluster.Boot(store);
+    CHECK(cluster.Get("a") == "1");
+    CHECK(cluster.watch().violations().empty());
+  }
+}
+
 TEST_CASE("Cluster: a store removed while it is down learns it when it is back") {
   Cluster cluster({.stores = 4, .founders = 4});
   REQUIRE(cluster.Initialise().ok());

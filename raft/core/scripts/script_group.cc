@@ -405,14 +405,12 @@ void ScriptGroup::Pump(Peer& peer) {
     Ready ready = peer.raft->TakeReady();
     TellReady(peer, ready);
     Send(std::exchange(ready.send_now, {}));
+    if (ready.NeedsPersist()) peer.writes.push_back(ready);  // First, because applying takes further Readies.
     if (!ready.committed.empty()) {
       peer.handed.push_back(ready);
       if (!apply_by_command_) Apply(peer, LogIndex(UINT64_MAX));
     }
-    if (ready.NeedsPersist()) {
-      peer.writes.push_back(std::move(ready));
-      if (!store_by_command_) Store(peer, SIZE_MAX);
-    }
+    if (ready.NeedsPersist() && !store_by_command_) Store(peer, SIZE_MAX);
   }
 }
 
