@@ -15,12 +15,14 @@ bool Electorate::IsQuorum(const std::set<StoreId>& stores) const {
   return !halves.empty() && std::all_of(halves.begin(), halves.end(), decides);
 }
 
-bool Electorate::CanElect(const std::set<StoreId>& stores, const Electorate& previous) const {
-  const auto is_demoted = [&](StoreId store) {
-    const auto has_it = [store](const std::set<StoreId>& half) { return half.contains(store); };
-    return std::ranges::any_of(previous.halves, has_it) && std::ranges::none_of(halves, has_it);
+bool Electorate::CanElect(const std::set<StoreId>& stores, const Electorate& previous,
+                          const std::set<StoreId>& informed) const {
+  const auto campaigns = [&](StoreId store) {
+    return stores.contains(store) &&
+           std::ranges::any_of(halves, [store](const std::set<StoreId>& half) { return half.contains(store); });
   };
-  return IsQuorum(stores) && (std::ranges::none_of(members, is_demoted) || previous.IsQuorum(stores));
+  return IsQuorum(stores) &&
+         (previous.halves.empty() || previous.IsQuorum(stores) || std::ranges::any_of(informed, campaigns));
 }
 
 Electorate ElectorateOf(const raft::ConfState& conf) {

@@ -18,9 +18,9 @@ struct Electorate {
 
   /// Whether `stores` decide by themselves. False without voters.
   bool IsQuorum(const std::set<StoreId>& stores) const;
-  /// Whether `stores` can elect a leader even if they all restart. Until a demoted voter is removed, the others may
-  /// forget that its demotion was committed, and count the votes as in the `previous` electorate (decision 5).
-  bool CanElect(const std::set<StoreId>& stores, const Electorate& previous) const;
+  /// Whether `stores` can elect a leader, if only the `informed` ones have applied the change that led here. The others
+  /// count the votes as in the `previous` electorate, which has no voters if there was none (decision 5).
+  bool CanElect(const std::set<StoreId>& stores, const Electorate& previous, const std::set<StoreId>& informed) const;
   friend bool operator==(const Electorate&, const Electorate&) = default;
 };
 /// Requires: the members' contexts name stores.

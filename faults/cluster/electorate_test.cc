@@ -29,17 +29,18 @@ TEST_CASE("Electorate: a joint one needs a majority of both halves") {
   CHECK_FALSE(Electorate().IsQuorum({kOne}));
 }
 
-TEST_CASE("Electorate: a demoted voter is needed for an election until it is removed") {
-  const std::set<StoreId> one = {StoreId(1)};
-  const std::set<StoreId> both = {StoreId(1), StoreId(2)};
-  const Electorate voting{.members = both, .halves = {both}};
-  const Electorate demoted{.members = both, .halves = {one}};
-  const Electorate removed{.members = one, .halves = {one}};
-  CHECK_FALSE(demoted.CanElect(one, voting));
-  CHECK(demoted.CanElect(both, voting));
-  CHECK(removed.CanElect(one, demoted));
-  CHECK(demoted.CanElect(one, removed));  // A learner that has never voted is not needed.
-  CHECK_FALSE(voting.CanElect(one, demoted));
+TEST_CASE("Electorate: the previous majority is needed until a voter that is present has applied the change") {
+  const Electorate two{.members = {kOne, kTwo, kThree}, .halves = {{kOne, kThree}}};
+  const Electorate three{.members = {kOne, kTwo, kThree}, .halves = {{kOne, kTwo, kThree}}};
+  CHECK_FALSE(three.CanElect({kOne, kTwo}, two, {kThree}));
+  CHECK(three.CanElect({kOne, kTwo}, two, {kTwo}));
+  CHECK(three.CanElect({kOne, kThree}, two, {}));
+  CHECK(three.CanElect({kOne, kTwo}, Electorate(), {}));
+  CHECK_FALSE(three.CanElect({kOne}, two, {kOne}));
+
+  const Electorate demoted{.members = {kOne, kThree}, .halves = {{kOne}}};
+  CHECK_FALSE(demoted.CanElect({kOne}, two, {kThree}));
+  CHECK(demoted.CanElect({kOne}, two, {kOne}));
 }
 
 }  // namespace

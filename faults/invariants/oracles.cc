@@ -119,7 +119,10 @@ class ClusterOracle::Eyes final : public StoreObserver {
     Replica& replica = replicas_[region];
     if (view.in_joint != replica.in_joint) oracle_.Note(Moment::kChange, store_, region);
     replica.in_joint = view.in_joint;
-    if (!SameRoles(replica.roles, conf.members)) oracle_.OnConf(region, view.applied, conf);
+    if (!SameRoles(replica.roles, conf.members)) {
+      replica.electorate = faults::ElectorateOf(conf);
+      oracle_.OnConf(region, view.applied, replica.electorate);
+    }
     replica.standing = {.leads = view.role == raft::Role::kLeader,
                         .installing = view.installing,
                         .commit = view.commit,
@@ -139,6 +142,12 @@ class ClusterOracle::Eyes final : public StoreObserver {
     return found == replicas_.end() ? std::nullopt : found->second.standing;
   }
 
+  /// Whether the replica counted votes by `electorate` when it was last seen.
+  bool CountsBy(RegionId region, const Electorate& electorate) const {
+    const auto found = replicas_.find(region);
+    return found != replicas_.end() && found->second.electorate == electorate;
+  }
+
   /// What was known of replicas went with the disk.
   void OnDiskLost() {
     replicas_.clear();
@@ -153,6 +162,7 @@ class ClusterOracle::Eyes final : public StoreObserver {
   struct Replica {
     std::optional<Standing> standing;
     Roles roles;
+    Electorate electorate;
     bool in_joint = false;
     LogIndex applied;
   };
@@ -252,17 +262,22 @@ StoreId ClusterOracle::LeaderOf(RegionId region) const {
   return found == led_.end() ? StoreId() : found->second.leader;
 }
 
-void ClusterOracle::OnConf(RegionId region, LogIndex applied, const raft::ConfState& conf) {
+void ClusterOracle::OnConf(RegionId region, LogIndex applied, const Electorate& electorate) {
   Voters& voters = voters_[region];
-  if (applied < voters.at || conf.members.empty()) return;
-  Electorate electorate = faults::ElectorateOf(conf);
-  if (electorate != voters.electorate) voters.previous = std::exchange(voters.electorate, std::move(electorate));
+  if (applied < voters.at || electorate.members.empty()) return;
+  if (electorate != voters.electorate) voters.previous = std::exchange(voters.electorate, electorate);
   voters.at = applied;
 }
 
 bool ClusterOracle::CanElect(RegionId region, const std::set<StoreId>& stores) const {
   const auto found = voters_.find(region);
-  return found != voters_.end() && found->second.electorate.CanElect(stores, found->second.previous);
+  if (found == voters_.end()) return false;
+  const Voters& voters = found->second;
+  std::set<StoreId> informed;
+  for (const auto& [store, eyes] : eyes_) {
+    if (eyes->CountsBy(region, voters.electorate)) informed.insert(store);
+  }
+  return voters.electorate.CanElect(stores, voters.previous, informed);
 }
 
 const Electorate& ClusterOracle::ElectorateOf(RegionId region) const {

@@ -132,7 +132,7 @@ class ClusterOracle {
   };
 
   void OnDamagedRan(StoreId store);
-  void OnConf(RegionId region, LogIndex applied, const raft::ConfState& conf);
+  void OnConf(RegionId region, LogIndex applied, const Electorate& electorate);
   void Note(Moment moment, StoreId store, RegionId region);
   void OnLeader(StoreId store, RegionId region, PeerId peer, Term term);
   void OnApplied(StoreId store, Place place, Term term, uint64_t hash);
