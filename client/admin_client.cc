@@ -115,7 +115,10 @@ Status AdminClient::Initialise(ClusterId cluster, const std::vector<Member>& sto
   for (const StoreId store : order) {
     // Legal: the founders that know are a quorum and begin without the others.
     if (runtime_.probes.Buggify("client.admin.initialise_late", 0.2)) runtime_.scheduler.SleepFor(kLateFounder);
-    ORRERY_RETURN_IF_ERROR(Ask(store, KvMethod::kInitialise, encoded, deadline).status());
+    ORRERY_RETURN_IF_ERROR(Retry(runtime_, Backoff::Every(kRetryEvery), deadline, [&]() -> NextTry {
+      const Status status = Ask(store, KvMethod::kInitialise, encoded, deadline).status();
+      return status.code() == StatusCode::kBusy ? NextTry::Later(status) : status;
+    }));
   }
   return Status::Ok();
 }

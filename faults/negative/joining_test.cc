@@ -137,6 +137,36 @@ TEST_CASE(
   for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
 }
 
+TEST_CASE("Joining: a cluster is founded while its founders are paused in turn") {
+  sim::World world({.choices = {.seed = 1}});
+  JoinedCluster machines(world, {.placement = true, .options = DrawStoreOptions(Random(1), false)}, Random(1));
+  for (size_t i = 0; i < 3; ++i) machines.SwitchOn(i);
+  machines.Start(0, [](Runtime& runtime, joining::Dialer& dialer) {
+    const auto init = [&](Duration patience) {
+      const Deadline deadline = Deadline::After(runtime.clock.Now(), patience);
+      return joining::FoundCluster(runtime, dialer, JoinedCluster::Addresses(3), false, deadline).status();
+    };
+    runtime.scheduler.SleepFor(seconds(1));
+    init(milliseconds(90)).IgnoreError();  // It only adopts the founders, which then start as stores.
+    runtime.scheduler.SleepFor(seconds(5));
+    return init(seconds(120));
+  });
+  const auto has_ended = [&] { return machines.ResultOf(0).has_value(); };
+  machines.Run(seconds(3));
+  REQUIRE(world.SightingOf("server.join.adopted").count == 3);
+  REQUIRE_FALSE(machines.HoldsDriver(0));
+  constexpr Duration kPause = milliseconds(1200);
+  constexpr Duration kGap = milliseconds(150);  // All greet in it, but the last one to resume still refuses requests.
+  for (size_t turn = 0; turn < 110 && !has_ended(); ++turn) {
+    world.PauseFor(JoinedCluster::NodeOf(turn % 3), kPause);
+    machines.Run(kPause + kGap, has_ended);
+  }
+  REQUIRE(has_ended());
+  CHECK(machines.ResultOf(0)->ToString() == "OK");
+  CHECK(world.SightingOf("server.stall.paused").count >= 3);
+  for (const NodeId node : world.nodes()) world.Crash(node, sim::CrashKind::kProcessKill);
+}
+
 TEST_CASE("Joining drill: the founders' disks hang") {
   sim::World world({.choices = {.seed = 1}});
   SimCluster earlier(world, {.placement = true, .options = DrawStoreOptions(Random(1), false)});

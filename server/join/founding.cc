@@ -39,12 +39,16 @@ Deadline Within(Runtime& runtime, Duration span, Deadline deadline) {
   return deadline.Earlier(Deadline::After(runtime.clock.Now(), span));
 }
 
+/// Asks again while the process is busy, as it is for the requests that waited through a pause. A founding needs many
+/// answers of every founder, so it would hardly end if it began anew after each such refusal.
 Result<AdoptResponse> SendAdopt(const ClusterLine& line, NodeId node, const AdoptRequest& request, Deadline deadline) {
-  ORRERY_ASSIGN_OR_RETURN(const Bytes answer,
-                          Caller(line.runtime, line.rpc)
-                              .CallOnce(node, {ClusterMethod::kAdopt, request.SerializeAsString()}, deadline)
-                              .ToResult());
-  return ParseClusterMessage<AdoptResponse>(answer);
+  const Bytes encoded = request.SerializeAsString();
+  RpcReply reply;
+  ORRERY_RETURN_IF_ERROR(Retry(line.runtime, Backoff::Every(kFoundingPause), deadline, [&]() -> NextTry {
+    reply = Caller(line.runtime, line.rpc).CallOnce(node, {ClusterMethod::kAdopt, encoded}, deadline);
+    return reply.status.code() == StatusCode::kBusy ? NextTry::Later(reply.status) : reply.status;
+  }));
+  return ParseClusterMessage<AdoptResponse>(reply.payload);
 }
 
 AdoptRequest StepFor(AdoptRequest::Step step, ClusterId cluster, StoreId store) {
