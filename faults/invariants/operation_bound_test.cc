@@ -126,6 +126,24 @@ TEST_CASE("TroubleLog: a store that no region needs is no trouble while paused, 
   CHECK(troubles.LongestCalm(seconds(1)) == seconds(1));
 }
 
+TEST_CASE("TroubleLog: a store that was paused before the cluster is initialised drops input when it resumes") {
+  sim::World world({.choices = {.seed = 21, .buggify_sites = {{"sim.clock.fresh_jump", true}}}});
+  SimCluster cluster(world, ClusterShape{.stores = 3, .options = DrawStoreOptions(Random(1), false)});
+  TroubleLog& troubles = cluster.invariants().Get<TroubleLog>();
+  const NodeId node(1);
+  world.RunFor(seconds(1));
+  world.RunInNode(node, [&](Runtime& runtime) {
+    while (world.PausedWithinTurns(node) < seconds(2)) runtime.clock.FreshNow();
+  });
+  troubles.AfterEvent();
+  world.EndFreshJumps();
+  world.RunFor(world.StalledUntil(node) - world.Now() + milliseconds(200));
+  CHECK(troubles.LongestCalm(milliseconds(1)) == Duration(0));
+  world.RunFor(seconds(2));
+  CHECK(troubles.LongestCalm(seconds(1)) == seconds(1));
+  for (const NodeId each : world.nodes()) world.Crash(each, sim::CrashKind::kProcessKill);
+}
+
 TEST_CASE("Snapshot: under steady writes a store that needs one comes to follow, though sending it outlasts the log") {
   StoreOptions options = DrawStoreOptions(Random(1), false);
   options.region.log_bytes_max = 20'000;  // What the writer below writes within 30 ms.

@@ -56,7 +56,8 @@ void TroubleLog::AfterEvent() {
   if (std::erase_if(paused_, [this](NodeId node) { return !world_.IsPaused(node); }) > 0) {
     closing_until_ = std::max(closing_until_, now + kDropsInputWithin);
   }
-  if (now < next_look_ || !cluster_.initialised()) return;
+  if (!cluster_.initialised()) return NoteEarlyPauses();
+  if (now < next_look_) return;
   next_look_ = now + kBetweenLooks;
   // Each of the three remembers something for its next look, so all must be asked.
   const bool stores = IsAnyStoreInTrouble();
@@ -65,6 +66,14 @@ void TroubleLog::AfterEvent() {
   if (!stores && !links && !clients) return;
   if (now > calm_from_) calms_.emplace_back(calm_from_, now);
   calm_from_ = now + RecoveryOf(cluster_.shape().options.region);
+}
+
+void TroubleLog::NoteEarlyPauses() {
+  constexpr Duration kLongPause = milliseconds(500);
+  for (const StoreId store : cluster_.stores()) {
+    const Duration resumes = world_.StalledUntil(NodeIdOf(store));
+    if (resumes > world_.Now() + kLongPause) closing_until_ = std::max(closing_until_, resumes + kDropsInputWithin);
+  }
 }
 
 Duration TroubleLog::LongestCalm(Duration span) const {

@@ -28,6 +28,8 @@ class TroubleLog final : public Invariant {
   Duration LongestCalm(Duration span) const;
 
  private:
+  /// A store that is paused while the cluster is initialised may still drop input when the workloads begin.
+  void NoteEarlyPauses();
   bool IsAnyStoreInTrouble();
   bool IsAnyClientInTrouble();
   /// A broken link between two stores counts as working once they have had time to bypass it.

@@ -28,7 +28,6 @@
 #include "faults/run/findings.h"
 #include "faults/run/history_files.h"
 #include "faults/run/liveness_phases.h"
-#include "faults/run/pause_watch.h"
 #include "faults/run/recording.h"
 #include "faults/run/rest_check.h"
 #include "faults/run/signature.h"
@@ -201,11 +200,13 @@ class Simulation {
            std::ranges::any_of(modules_, &ModuleWorkload::has_failed);
   }
 
-  /// A store refuses requests for a while after a long pause, so this also waits until none does.
   bool Initialise() {
     cluster_.Initialise();
-    PauseWatch pauses;
-    const auto is_ready = [&] { return pauses.AllSettled(cluster_) && cluster_.initialised(); };
+    TroubleLog& troubles = cluster_.invariants().Get<TroubleLog>();
+    const auto is_ready = [&] {
+      troubles.AfterEvent();
+      return cluster_.initialised();
+    };
     const RunOutcome outcome = world_.RunUntil(is_ready, kInitialisationLimit);
     return Progressed(outcome, "initialise", "the cluster was not initialised");
   }
