@@ -339,6 +339,10 @@ class Nights(Case):
         text = self.sim("merge night --history history", HARNESS)
         self.assertIn("RED: plan pause was not seen", text)
         self.assertIn("RED: plan pause was not seen", self.sim("merge night --history history", HARNESS))
+        # Silence adds up, so further seeds may also name a rarer probe that only the pauses reached.
+        shutil.copytree(self.folder / "history", self.folder / "unretired")
+        text = self.campaign("--scenarios tiny --seeds 32 --first-seed 1 --history unretired", HARNESS)
+        self.assertIn("RED: plan pause was not seen", text)
         self.write("known.toml", '[[retired]]\nreason = "no more pauses"\n' + re.search(r"names = .*", text)[0])
         self.campaign("--scenarios tiny --seeds 32 --first-seed 1 --history history --known-failures known.toml")
         self.assertNotIn("plan pause", self.load("history/ledger.json")["scenarios"]["tiny"]["seen"])
