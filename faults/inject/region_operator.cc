@@ -283,8 +283,10 @@ void RegionOperator::Remove(ClientHost& host, StoreId store) const {
     host.runtime().scheduler.SleepFor(kLookAgain);
   }
   ORRERY_PROBE(host.runtime().probes, "faults.operator.store_removed");
-  cluster_.world().Schedule(cluster_.world().Now(), "switch off/store" + ToString(store),
-                            [this, store] { cluster_.SwitchOff(store); });
+  cluster_.world().Schedule(cluster_.world().Now(), "switch off/store" + ToString(store), [this, store] {
+    cluster_.oracle().OnStoreRemoved(store);
+    cluster_.SwitchOff(store);
+  });
 }
 
 void RegionOperator::Drain(ClientHost& host, StoreId store, Duration lasts) const {

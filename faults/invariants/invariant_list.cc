@@ -47,6 +47,7 @@ std::vector<InvariantRule> ReplicaRules() {
       {"region-merge", "A region grows only by the whole of its neighbour, which then never changes again"},
       {"region-epoch", "An epoch never goes back, and names one range and one set of members"},
       {"region-lease", "A replica that reads by its lease has applied every split of its region"},
+      {"region-store", "A store that the placement driver has removed has no vote in any region"},
       {"merge-durable", "A merge takes effect only when every member's part in it is durable"},
       {"transaction-protocol", "Every lock, version and read fits the history of its transaction"},
       {"promise-kept", "An answer about a transaction agrees with the locks and records in the logs"},

@@ -121,6 +121,8 @@ class ClusterOracle {
   /// Electorate::CanElect for the region's two newest configurations.
   bool CanElect(RegionId region, const std::set<StoreId>& stores) const;
   const RegionLaws& region_laws() const { return region_laws_; }
+  /// As RegionLaws::OnRemoved.
+  void OnStoreRemoved(StoreId store) { region_laws_.OnRemoved(store); }
 
  private:
   class Eyes;

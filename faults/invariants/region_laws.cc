@@ -19,7 +19,7 @@ void RegionLaws::OnRegion(StoreId store, const Region& region, PeerId peer) {
   if (region.id == kPdRegion) {  // It has no keys.
     const bool newer = driver_group_.members.empty() || IsNewer(region.epoch, driver_group_.epoch);
     if (newer && !region.members.empty()) driver_group_ = region;
-    return;
+    return CheckVoters(driver_group_);
   }
   CheckEpoch(store, region, peer);
   CheckStore(store, region);
@@ -32,6 +32,21 @@ void RegionLaws::OnRegion(StoreId store, const Region& region, PeerId peer) {
   if (WasAbsorbed(region.id)) return;
   const auto [known, first] = newest_.emplace(region.id, region);
   if (!first && IsNewer(region.epoch, known->second.epoch)) known->second = region;
+  CheckVoters(known->second);
+}
+
+void RegionLaws::OnRemoved(StoreId store) {
+  removed_.insert(store);
+  CheckVoters(driver_group_);
+  for (const auto& [id, region] : newest_) CheckVoters(region);
+}
+
+void RegionLaws::CheckVoters(const Region& region) {
+  for (const RegionMember& member : region.members) {
+    if (member.learner || !removed_.contains(member.life.store)) continue;
+    break_("region-store",
+           fmt::format("store {} was removed, and has a vote in {}", member.life.store.value(), ToString(region)), "");
+  }
 }
 
 bool RegionLaws::OnMerging(StoreId store, RegionId region, bool merging) {

@@ -23,6 +23,7 @@ namespace orrery::faults {
 ///                   ("range", "members")
 ///   region-lease    whoever answers a read by its lease has applied every split that anybody has applied: a child may
 ///                   have another leader, which writes (raft/models/split.cc). Nobody does for a merged region
+///   region-store    a store that the placement driver has removed has no vote in any region, then or later
 ///
 /// Whether the regions cover all keys is a question for when nothing changes any more: see Gap().
 class RegionLaws {
@@ -40,6 +41,8 @@ class RegionLaws {
   bool OnMerging(StoreId store, RegionId region, bool merging);
   /// The store gave its replica up.
   void OnDestroyed(StoreId store, RegionId region) { held_[store].erase(region); }
+  /// The placement driver has confirmed that the store is removed.
+  void OnRemoved(StoreId store);
   /// The store's process has ended: what it holds is told again when it is back, as of what its disk has kept.
   void OnDown(StoreId store) { held_.erase(store); }
 
@@ -75,6 +78,7 @@ class RegionLaws {
   std::string MergeLeftover() const;
   void CheckRange(const Region& region);
   void CheckMembers(const Region& region);
+  void CheckVoters(const Region& region);
   std::string MissingReplica(const Region& region) const;
 
   struct Held {
@@ -86,6 +90,7 @@ class RegionLaws {
   std::map<StoreId, std::map<RegionId, Held>> held_;
   std::map<RegionId, Region> newest_;
   std::set<RegionId> absorbed_;
+  std::set<StoreId> removed_;
   std::vector<Range> merges_;                                     ///< What each made of its target.
   std::map<std::pair<RegionId, uint64_t>, Region> before_merge_;  ///< Sources and targets, by version.
   Region driver_group_;

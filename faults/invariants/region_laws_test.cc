@@ -63,6 +63,22 @@ TEST_CASE("RegionLaws: keys that two regions hold at one version, or that a late
   CHECK(twice.broken == "region-map/one-store");
 }
 
+TEST_CASE("RegionLaws: a removed store may have had a vote and may be a learner, but has no vote") {
+  Judged voting;
+  voting.Hold(1, Make(5, 1, "", ""));
+  voting.laws.OnRemoved(StoreId(3));
+  CHECK(voting.broken == "region-store/");
+  Judged promoted;
+  Region learning = Make(5, 1, "", "", {1, 2, 3}, 2);
+  learning.members.back().learner = true;
+  promoted.Hold(1, learning);
+  promoted.laws.OnRemoved(StoreId(3));
+  promoted.Hold(2, Make(5, 1, "", ""));  // This replica is behind.
+  CHECK(promoted.broken.empty());
+  promoted.Hold(1, Make(5, 1, "", "", {1, 2, 3}, 3));
+  CHECK(promoted.broken == "region-store/");
+}
+
 TEST_CASE("RegionLaws: an epoch never goes back in one life, and names one range and one set of members") {
   Judged back;
   back.Hold(1, Make(5, 3, "a", "m"));
