@@ -19,7 +19,7 @@ struct Electorate {
   /// Whether `stores` decide by themselves. False without voters.
   bool IsQuorum(const std::set<StoreId>& stores) const;
   /// Whether `stores` can elect a leader, if only the `informed` ones have applied the change that led here. The others
-  /// count the votes as in the `previous` electorate, which has no voters if there was none (decision 5).
+  /// count the votes as in the `previous` electorate, which has no voters if there was none (raft/core/README.md).
   bool CanElect(const std::set<StoreId>& stores, const Electorate& previous, const std::set<StoreId>& informed) const;
   friend bool operator==(const Electorate&, const Electorate&) = default;
 };
