@@ -53,7 +53,7 @@ AdminClient::AdminClient(Runtime& runtime, RpcClient& rpc, KvClient& kv, RegionI
     : runtime_(runtime), rpc_(rpc), kv_(kv), region_(region) {}
 
 Result<Bytes> AdminClient::Ask(StoreId store, KvMethod method, const Bytes& request, Deadline deadline) {
-  RpcReply reply = Caller(runtime_, rpc_).CallOnce(store, {method, request}, deadline);
+  RpcReply reply = Caller(runtime_, rpc_).CallPastBusy(store, {method, request}, deadline);
   if (!reply.status.ok()) {
     const std::optional<std::string> address = runtime_.addresses.Find(NodeIdOf(store));
     return reply.status.Wrap(KvMethodName(static_cast<uint16_t>(method)) + " of store " + ToString(store) +
@@ -115,10 +115,7 @@ Status AdminClient::Initialise(ClusterId cluster, const std::vector<Member>& sto
   for (const StoreId store : order) {
     // Legal: the founders that know are a quorum and begin without the others.
     if (runtime_.probes.Buggify("client.admin.initialise_late", 0.2)) runtime_.scheduler.SleepFor(kLateFounder);
-    ORRERY_RETURN_IF_ERROR(Retry(runtime_, Backoff::Every(kRetryEvery), deadline, [&]() -> NextTry {
-      const Status status = Ask(store, KvMethod::kInitialise, encoded, deadline).status();
-      return status.code() == StatusCode::kBusy ? NextTry::Later(status) : status;
-    }));
+    ORRERY_RETURN_IF_ERROR(Ask(store, KvMethod::kInitialise, encoded, deadline).status());
   }
   return Status::Ok();
 }

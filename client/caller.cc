@@ -15,6 +15,7 @@ namespace orrery {
 namespace {
 
 constexpr Duration kLongWorkTimeout = seconds(30);
+constexpr Duration kBusyPause = milliseconds(100);
 
 /// Programs may send methods that have no row, such as the echo.
 const MethodInfo& RowOfMethod(RpcMethod method) {
@@ -134,6 +135,15 @@ Result<Bytes> Caller::Call(StoreId store, const CallRequest& request, Deadline d
 Result<Bytes> Caller::Call(Router& members, const CallRequest& request, Deadline deadline) {
   return AnswerOf(
       Send(request, deadline, [&](SendOutcome& outcome) { return TryLeader(members, request, deadline, outcome); }));
+}
+
+RpcReply Caller::CallPastBusy(Target to, const CallRequest& request, Deadline deadline) {
+  RpcReply reply;
+  reply.status = Retry(runtime_, Backoff::Every(kBusyPause), deadline, [&]() -> NextTry {
+    reply = CallOnce(to, request, deadline);
+    return reply.status.code() == StatusCode::kBusy ? NextTry::Later(reply.status) : reply.status;
+  });
+  return reply;
 }
 
 SendOutcome Caller::Send(const CallRequest& request, Deadline deadline, FunctionRef<Next(SendOutcome&)> step) {

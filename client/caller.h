@@ -114,6 +114,8 @@ class Caller {
   RpcReply CallOnce(Target to, const CallRequest& request, Deadline deadline) {
     return Start(to, request, deadline).Get();
   }
+  /// As CallOnce, but repeats an attempt that is refused as busy, as a store does just after a pause. Suspends.
+  RpcReply CallPastBusy(Target to, const CallRequest& request, Deadline deadline);
   /// Begins a single attempt. Does not suspend.
   PendingCall Start(Target to, const CallRequest& request, Deadline deadline);
   /// Begins a single attempt, and calls `done` as RpcClient::CallThen does. Does not suspend.

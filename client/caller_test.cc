@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "api/access/access_denied.h"
@@ -94,6 +95,22 @@ ScriptedResult CallScripted(MethodEffect effect, const std::vector<Status>& answ
 
 Status Scripted(StatusCode code) {
   return {code, "scripted"};
+}
+
+TEST_CASE("Caller: a call past busy answers ends with the first other answer, or as busy at the deadline") {
+  using enum StatusCode;
+  const auto call = [](size_t busy_answers, StatusCode then) {
+    StatusCode code = kOk;
+    const auto answer = [&](Runtime&, size_t number) { return Scripted(number < busy_answers ? kBusy : then); };
+    const size_t requests = RunCaller(ClusterMethod::kSettings, answer, [&](Runtime& runtime, RpcClient& rpc) {
+      Caller caller(runtime, rpc);
+      code = caller.CallPastBusy(kCalledStore, {ClusterMethod::kSettings}, InSeconds(runtime, 5)).status.code();
+    });
+    return std::pair(code, requests);
+  };
+  CHECK(call(3, kConflict) == std::pair(kConflict, size_t{4}));
+  CHECK(call(0, kNotLeader) == std::pair(kNotLeader, size_t{1}));
+  CHECK(call(SIZE_MAX, kConflict).first == kBusy);
 }
 
 TEST_CASE("Caller: the effect of a method decides what a failure after a lost answer means") {

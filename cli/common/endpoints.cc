@@ -70,8 +70,8 @@ void DiscoverStores(Runtime& runtime, RpcClient& rpc, Deadline deadline, Cluster
   const StoreId first = asked.front();
   Caller caller(runtime, rpc);
   // Only a cluster with a placement driver knows this method.
-  if (caller.CallOnce(first, {PdAdminMethod::kKeyspaces}, deadline).status.code() == StatusCode::kVersionMismatch) {
-    const Bytes identity = caller.CallOnce(first, {KvMethod::kIdentify}, deadline).ToResult().value_or(Bytes());
+  if (caller.CallPastBusy(first, {PdAdminMethod::kKeyspaces}, deadline).status.code() == StatusCode::kVersionMismatch) {
+    const Bytes identity = caller.CallPastBusy(first, {KvMethod::kIdentify}, deadline).ToResult().value_or(Bytes());
     for (const Member& member : Decode<IdentifyResponse>(identity).value_or(IdentifyResponse()).members) {
       add(member.store, member.address);
     }
@@ -79,7 +79,7 @@ void DiscoverStores(Runtime& runtime, RpcClient& rpc, Deadline deadline, Cluster
   }
   // This needs no administrator and no majority.
   const Bytes regions =
-      caller.CallOnce(first, {KvMethod::kRegions, Encode(RegionsRequest())}, deadline).ToResult().value_or(Bytes());
+      caller.CallPastBusy(first, {KvMethod::kRegions, Encode(RegionsRequest())}, deadline).ToResult().value_or(Bytes());
   const RegionsResponse local = Decode<RegionsResponse>(regions).value_or(RegionsResponse());
   PdClient pd(runtime, rpc, asked);
   const Result<PdOverview> overview = pd.Overview(deadline);

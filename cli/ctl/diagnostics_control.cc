@@ -32,7 +32,7 @@ nlohmann::json StoreDiagnostics(Session& session, const StoreFindings& store) {
   const StatusResponse status = session.admin.GetStatus(id, session.deadline()).value_or(StatusResponse());
   for (const Counter& counter : status.counters) json["counters"][counter.name] = counter.value;
   Result<Bytes> reply =
-      Caller(session.runtime, session.rpc).CallOnce(id, {ClusterMethod::kHistory}, session.deadline()).ToResult();
+      Caller(session.runtime, session.rpc).CallPastBusy(id, {ClusterMethod::kHistory}, session.deadline()).ToResult();
   const auto history = ParseClusterMessage<clusterpb::History>(std::move(reply).value_or(Bytes()));
   if (history.ok()) json["history"] = nlohmann::json::parse(HistoryJson({{id, *history}})).front();
   return json;

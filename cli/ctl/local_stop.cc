@@ -41,7 +41,7 @@ Result<LocalVerdict> AskLocalStore(Runtime& runtime, joining::Dialer& dialer, co
   line.runtime.addresses.AddFallback(greeting.node, local);
   Caller caller(line.runtime, line.rpc);
   ORRERY_ASSIGN_OR_RETURN(const Bytes answer,
-                          caller.CallOnce(greeting.store(), {ClusterMethod::kAnnounceStop}, deadline).ToResult());
+                          caller.CallPastBusy(greeting.store(), {ClusterMethod::kAnnounceStop}, deadline).ToResult());
   ORRERY_ASSIGN_OR_RETURN(const auto verdict, ParseClusterMessage<clusterpb::StopVerdict>(answer));
   LocalVerdict found{.store = greeting.store(), .obstacles = {verdict.obstacles().begin(), verdict.obstacles().end()}};
   if (found.obstacles.empty() || !verdict.all_stop()) return found;

@@ -92,7 +92,7 @@ Status RunOnStores(Session& session, const MaintenanceArguments& arguments, cons
 
 RpcReply CallStore(Session& session, StoreId store, ClusterMethod method, const Bytes& request) {
   const Deadline soon = Deadline::After(session.runtime.scheduler.now(), kMaintenanceCallTimeout);
-  return Caller(session.runtime, session.rpc).CallOnce(store, {method, request}, session.until.Earlier(soon));
+  return Caller(session.runtime, session.rpc).CallPastBusy(store, {method, request}, session.until.Earlier(soon));
 }
 
 Result<std::string> CompactStore(Session& session, StoreId store, bool wait, nlohmann::json& row) {

@@ -176,8 +176,8 @@ Status Reconciler::AskStores(ClusterId cluster, const std::vector<StoreAddress>&
       store.holds_driver = std::ranges::count(driver.members, store.id, &Member::store) > 0;
     return Status::Ok();
   }
-  const RpcReply local =
-      Caller(line.runtime, line.rpc).CallOnce(asked.front(), {KvMethod::kRegions, Encode(RegionsRequest())}, Soon());
+  const RpcReply local = Caller(line.runtime, line.rpc)
+                             .CallPastBusy(asked.front(), {KvMethod::kRegions, Encode(RegionsRequest())}, Soon());
   const RegionsResponse known = Decode<RegionsResponse>(local.payload).value_or(RegionsResponse());
   for (const StoreAddress& one : known.stores) add(one.store, one.address, StoreCondition::kUnknown, 0);
   return Status::Ok();

@@ -42,12 +42,9 @@ Deadline Within(Runtime& runtime, Duration span, Deadline deadline) {
 /// Asks again while the process is busy, as it is for the requests that waited through a pause. A founding needs many
 /// answers of every founder, so it would hardly end if it began anew after each such refusal.
 Result<AdoptResponse> SendAdopt(const ClusterLine& line, NodeId node, const AdoptRequest& request, Deadline deadline) {
-  const Bytes encoded = request.SerializeAsString();
-  RpcReply reply;
-  ORRERY_RETURN_IF_ERROR(Retry(line.runtime, Backoff::Every(kFoundingPause), deadline, [&]() -> NextTry {
-    reply = Caller(line.runtime, line.rpc).CallOnce(node, {ClusterMethod::kAdopt, encoded}, deadline);
-    return reply.status.code() == StatusCode::kBusy ? NextTry::Later(reply.status) : reply.status;
-  }));
+  const RpcReply reply =
+      Caller(line.runtime, line.rpc).CallPastBusy(node, {ClusterMethod::kAdopt, request.SerializeAsString()}, deadline);
+  ORRERY_RETURN_IF_ERROR(reply.status);
   return ParseClusterMessage<AdoptResponse>(reply.payload);
 }
 
@@ -158,7 +155,7 @@ class EndpointSurvey {
 
   Status AskEarlierRelease(const ClusterLine& line, EndpointState& state) {
     const Result<Bytes> answer =
-        Caller(line.runtime, line.rpc).CallOnce(state.greeting.node, {KvMethod::kIdentify}, Soon()).ToResult();
+        Caller(line.runtime, line.rpc).CallPastBusy(state.greeting.node, {KvMethod::kIdentify}, Soon()).ToResult();
     if (!answer.ok()) return Unreachable(state.endpoint, answer.status());
     ORRERY_ASSIGN_OR_RETURN(const IdentifyResponse identity, Decode<IdentifyResponse>(*answer));
     state.answer.set_address(identity.address);
