@@ -157,6 +157,18 @@ std::vector<std::string> Why(const ClusterView& view, const UnderWay& under_way,
   return sentences;
 }
 
+namespace {
+
+/// A region that this leader knows only from its log may have gained members since, and so may a missing one.
+std::optional<Bytes> FirstUnreportedKey(const ClusterView& view) {
+  for (const auto& [id, report] : view.regions().by_id()) {
+    if (report.Leader() == nullptr) return report.region.begin;
+  }
+  return view.regions().FirstGap();
+}
+
+}  // namespace
+
 DrainProgress DrainProgressOf(const ClusterView& view, const UnderWay& under_way, StoreId store) {
   DrainProgress progress;
   for (const RegionId id : view.index().RegionsOn(store)) {
@@ -167,7 +179,11 @@ DrainProgress DrainProgressOf(const ClusterView& view, const UnderWay& under_way
       progress.blocked = Why(view, under_way, id);
     }
   }
-  return progress;
+  if (progress.replicas > 0 || view.stores().at(store).record.state != StoreState::kDraining) return progress;
+  const std::optional<Bytes> key = FirstUnreportedKey(view);
+  if (!key) return progress;
+  const std::string region = "the region of key " + Printable(*key);
+  return {.replicas = 1, .blocked = {region + " has not reported yet, and may have a replica on " + Name(store)}};
 }
 
 }  // namespace orrery

@@ -32,7 +32,7 @@ Plan MakePlan(const ClusterView& view, const UnderWay& under_way, PlanBookmark b
 /// Why the region has an operator, would get one, or would not: whole sentences.
 std::vector<std::string> Why(const ClusterView& view, const UnderWay& under_way, RegionId region);
 
-/// How far a draining store is.
+/// How far a draining store is. Its last replica counts as still there until every region has reported to this leader.
 struct DrainProgress {
   uint64_t replicas = 0;  ///< Those that are still there,
   uint64_t moving = 0;    ///< and those of them that are on their way.

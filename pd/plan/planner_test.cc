@@ -183,6 +183,20 @@ TEST_CASE("Planner: a draining store hands over what it leads, then gives its re
   CHECK(Says(cluster, 2, "store 4 is draining"));
 }
 
+TEST_CASE("Planner: a draining store is not called empty while a region is unknown") {
+  ViewBuilder cluster;
+  cluster.Store(1).Store(2).Store(3).Store(4).Region(2, {1, 2, 3});
+  CHECK(DrainProgressOf(cluster.view, {}, StoreId(4)).replicas == 0);
+  cluster.Store(4, "", StoreState::kDraining);
+  const DrainProgress progress = DrainProgressOf(cluster.view, {}, StoreId(4));
+  CHECK(progress.replicas == 1);
+  CHECK(progress.blocked.at(0).contains("has not reported yet"));
+  cluster.report.region.begin = cluster.report.region.end = "";
+  ++cluster.report.region.epoch.version;
+  cluster.Say();
+  CHECK(DrainProgressOf(cluster.view, {}, StoreId(4)).replicas == 0);
+}
+
 TEST_CASE("Planner: a leader that moves within the preferred zone leads there again at once") {
   ViewBuilder cluster;
   cluster.Store(1).Store(2).Store(3).Store(4).Region(2, {1, 2, 3});

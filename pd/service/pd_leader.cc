@@ -43,14 +43,15 @@ void NoteFinished(Runtime& runtime, const Operator& what) {
              ToString(what.steps));
 }
 
-/// A later leader may remove a store on which the log shows no replica. With fewer than three voters, a region would
-/// not survive that if the replica had a vote. The region is told again when it next reports.
+/// A later leader may remove a store on which the log shows no replica, so only a recorded replica gets a vote. An
+/// earlier replica on the same store does not count, because the record of its removal may still follow.
 bool AwaitsRecord(const std::optional<Instruction>& instruction, const Region& region, const PdState& state) {
-  constexpr size_t kVotersWithSpare = 3;
   if (!instruction || instruction->step.kind != Step::Kind::kPromote) return false;
-  if (VotingStores(region).size() >= kVotersWithSpare) return false;
+  const StoreId store = instruction->step.store.store;
   const Region* recorded = state.regions().Find(region.id);
-  return recorded == nullptr || recorded->MemberOn(instruction->step.store.store) == nullptr;
+  const RegionMember* known = recorded == nullptr ? nullptr : recorded->MemberOn(store);
+  const RegionMember* learner = region.MemberOn(store);
+  return known == nullptr || learner == nullptr || known->peer != learner->peer;
 }
 
 /// A removed store has none once another store uses it, so that nobody dials it there.
@@ -317,7 +318,10 @@ Result<std::optional<Instruction>> PdLeader::Hear(RegionReport report) {
   const Region region = report.region;
   Result<std::optional<Instruction>> instruction = coordinator_->HearRegion(std::move(report), runtime_.clock.Now());
   if (instruction.ok()) RecordRegion(region);
-  if (instruction.ok() && AwaitsRecord(*instruction, region, state_of_())) instruction->reset();
+  if (instruction.ok() && AwaitsRecord(*instruction, region, state_of_())) {
+    // The step before changes nothing now, but any instruction makes the region report again soon.
+    (*instruction)->step = AddLearner((*instruction)->step.store);
+  }
   if (operators.ended(Operators::End::kFinished) > finished) {
     NoteFinished(runtime_, operators.history().back().course.what);
   }
@@ -362,7 +366,14 @@ Status PdLeader::RemoveStore(StoreId store) {
     return command;
   };
   ORRERY_RETURN_IF_ERROR(Decide(unrecorded, Basis::kLocalState));
-  return Decide([store](const PdState& state) { return orrery::DecideRemove(state, store); });
+  return Decide([this, store](const PdState& state) -> Result<PdCommand> {
+    ORRERY_ASSIGN_OR_RETURN(PdCommand command, orrery::DecideRemove(state, store));
+    if (command.records.empty()) return command;
+    const DrainProgress left = DrainProgressOf(coordinator_->view(), {}, store);
+    if (left.replicas == 0) return command;
+    return Status(StatusCode::kUnavailable,
+                  "store " + ToString(store) + " is not known to be empty: " + left.blocked.at(0));
+  });
 }
 
 namespace {

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "runtime/fiber/change_scope.h"
 #include "runtime/fiber/domain.h"
@@ -45,42 +46,48 @@ class LedDriver final : public Node, private Leadership {
     }));
   }
 
+  /// Ends the leadership and begins another, which knows only the log.
+  void LeadAnew() {
+    leader.OnLeadershipEnds(kPdRegion);
+    leader.OnLeadershipBegins(*this);
+    Sleep();
+  }
+
   /// Registers a store that says that it holds so many replicas.
   Status Register(uint64_t store, uint32_t replicas, Incarnation incarnation = Incarnation(1)) {
     const Registration registration{
         .cluster = kLedCluster, .life = {StoreId(store), incarnation}, .address = "store" + std::to_string(store)};
     return leader.Register(registration, {.replicas = replicas}).status();
   }
-  /// Reports a region that holds every key and has its only replica on `store`.
-  void ReportRegionOn(uint64_t store, uint64_t conf_version) {
+  /// Reports a region that holds every key, with these members and `other_voters`. Returns what it is told to do.
+  std::string Report(std::vector<RegionMember> members, uint64_t conf_version) {
+    const PeerId leading = other_voters.empty() ? members.front().peer : other_voters.front().peer;
+    members.append_range(other_voters);
     const Region region{
-        .id = RegionId(1000), .epoch = {.version = 9, .conf_version = conf_version}, .members = {VoterOn(store)}};
-    CHECK(leader.Hear(RegionReport{.region = region, .leader = PeerId(store)}).ok());
+        .id = RegionId(1000), .epoch = {.version = 9, .conf_version = conf_version}, .members = members};
+    const std::optional<Instruction> next = leader.Hear(RegionReport{.region = region, .leader = leading}).value();
     Sleep();
+    return next ? ToString(next->step) : "";
   }
+  void ReportRegionOn(uint64_t store, uint64_t conf_version) { Report({VoterOn(store)}, conf_version); }
 
   /// Asks for the region to move from store 1 to store 3. The learner is added, which nobody has reported yet.
-  void BeginMove() {
-    for (const uint64_t store : {1, 2, 3}) {
+  void BeginMove(uint64_t conf_version = 1) {
+    for (const uint64_t store : {1, 2, 3, 4, 5}) {
       CHECK(Register(store, 0).ok());
       constexpr uint64_t kDiskBytes = uint64_t{100} << 30;
       const StoreReport report{.life = VoterOn(store).life, .capacity_bytes = kDiskBytes, .free_bytes = kDiskBytes};
       CHECK(leader.Hear(report).ok());
     }
-    ReportRegionOn(1, 1);
+    ReportRegionOn(1, conf_version);
     const RegionWish move{
         .kind = RegionWish::Kind::kMove, .region = RegionId(1000), .from = StoreId(1), .to = StoreId(3), .keys = {}};
     CHECK(leader.ChangeRegion(move).status().ToString() == "OK");
-    ReportRegionOn(1, 1);
+    ReportRegionOn(1, conf_version);
   }
   /// Reports that this learner has caught up. Returns what the region is told to do.
-  std::string ReportLearner() {
-    Region region{
-        .id = RegionId(1000), .epoch = {.version = 9, .conf_version = 2}, .members = {VoterOn(1), VoterOn(3)}};
-    region.members.back().learner = true;
-    const std::optional<Instruction> next = leader.Hear(RegionReport{.region = region, .leader = PeerId(1)}).value();
-    Sleep();
-    return next ? ToString(next->step) : "";
+  std::string ReportLearner(uint64_t conf_version = 2) {
+    return Report({VoterOn(1), {.peer = PeerId(30), .life = VoterOn(3).life, .learner = true}}, conf_version);
   }
 
   /// Sends `request` ten times while the log is stalled. Returns how many commands were proposed.
@@ -98,6 +105,7 @@ class LedDriver final : public Node, private Leadership {
   PdState state;
   PdLeader leader;
   bool log_is_full = false;
+  std::vector<RegionMember> other_voters;  ///< Of every reported region. The first of them leads it.
   /// Is called after each command has been applied and answered.
   std::function<void()> after_command = [] {};
   Status confirmation;  ///< What each request to confirm the leadership gets.
@@ -175,6 +183,26 @@ TEST_CASE("PdLeader: a drained store can be removed although the log refused the
   });
 }
 
+TEST_CASE("PdLeader: a new leader removes no store, and calls none empty, before every region has reported to it") {
+  LeadDriver([](LedDriver& driver) {
+    const StoreId drained(3);
+    for (const uint64_t store : {1, 2, 3}) CHECK(driver.Register(store, 0).ok());
+    driver.ReportRegionOn(1, 1);
+    driver.log_is_full = true;
+    driver.Report({VoterOn(1), VoterOn(3)}, 3);
+    driver.log_is_full = false;
+    driver.LeadAnew();
+    CHECK(driver.leader.DrainStore(drained).ok());
+    CHECK(driver.leader.ShowStore(drained).value().replicas == 1);
+    CHECK(driver.leader.RemoveStore(drained).code() == StatusCode::kUnavailable);
+    driver.ReportRegionOn(1, 5);
+    CHECK(driver.leader.ShowStore(drained).value().replicas == 0);
+    CHECK(driver.leader.RemoveStore(drained).ToString() == "OK");
+    driver.LeadAnew();
+    CHECK(driver.leader.RemoveStore(drained).ToString() == "OK");
+  });
+}
+
 TEST_CASE("PdLeader: a learner gets no vote if its store was removed before the region reported it") {
   LeadDriver([](LedDriver& driver) {
     driver.BeginMove();
@@ -185,14 +213,28 @@ TEST_CASE("PdLeader: a learner gets no vote if its store was removed before the 
   });
 }
 
-TEST_CASE("PdLeader: a region without a spare voter promotes a learner only once the log has it") {
+TEST_CASE("PdLeader: a learner is promoted only once the log has it, however many voters its region has") {
+  for (const std::vector<RegionMember>& others : {std::vector<RegionMember>{}, {VoterOn(4), VoterOn(5)}}) {
+    CAPTURE(others.size());
+    LeadDriver([&](LedDriver& driver) {
+      driver.other_voters = others;
+      driver.BeginMove();
+      driver.log_is_full = true;
+      CHECK_FALSE(driver.ReportLearner().starts_with("promote"));
+      driver.log_is_full = false;
+      CHECK(driver.ReportLearner() == ToString(AddLearner(VoterOn(3).life)));
+      CHECK(driver.ReportLearner().starts_with("promote store 3"));
+    });
+  }
+}
+
+TEST_CASE("PdLeader: the record of an earlier replica on a store does not let a new learner there be promoted") {
   LeadDriver([](LedDriver& driver) {
-    driver.BeginMove();
+    for (const uint64_t store : {1, 2, 3, 4, 5}) CHECK(driver.Register(store, 0).ok());
+    driver.Report({VoterOn(1), VoterOn(3)}, 1);
     driver.log_is_full = true;
-    CHECK(driver.ReportLearner().empty());
-    driver.log_is_full = false;
-    CHECK(driver.ReportLearner().empty());
-    CHECK(driver.ReportLearner() == "promote store 3");
+    driver.BeginMove(2);
+    CHECK(driver.ReportLearner(3) == ToString(AddLearner(VoterOn(3).life)));
   });
 }
 
