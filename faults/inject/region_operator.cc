@@ -228,7 +228,7 @@ void RegionOperator::Move(ClientHost& host, const Region& region, Random draw) c
 }
 
 /// Behind the placement driver's back, which has to put up with it: a member comes or goes.
-void RegionOperator::ChangeMembers(ClientHost& host, const Region& region, Random draw) const {
+void RegionOperator::ChangeMembers(ClientHost& host, const Region& region, Random draw) {
   const std::vector<StoreId> others = Others(region);
   if (region.members.empty()) return;
   StoreId joins;
@@ -241,7 +241,7 @@ void RegionOperator::ChangeMembers(ClientHost& host, const Region& region, Rando
   AskForChange(host, region.id, joins, leaves).IgnoreError();  // It may not be possible.
 }
 
-void RegionOperator::Readd(ClientHost& host, const Region& region, Random draw) const {
+void RegionOperator::Readd(ClientHost& host, const Region& region, Random draw) {
   if (region.members.size() < 3) return;
   const StoreId store = region.members[draw.Below(region.members.size())].life.store;
   if (!AskForChange(host, region.id, StoreId(), store).ok()) return;
@@ -249,7 +249,7 @@ void RegionOperator::Readd(ClientHost& host, const Region& region, Random draw) 
   AskForChange(host, region.id, store, StoreId()).IgnoreError();  // Else the placement driver adds one.
 }
 
-Status RegionOperator::AskForChange(ClientHost& host, RegionId region, StoreId joins, StoreId leaves) const {
+Status RegionOperator::AskForChange(ClientHost& host, RegionId region, StoreId joins, StoreId leaves) {
   const StoreId leader = cluster_.oracle().LeaderOf(region);
   if (!leader.valid()) return Status(StatusCode::kUnavailable, "there is no leader");
   // What the region's members are as of now: a copy of the request that comes late changes nothing.
@@ -264,18 +264,29 @@ Status RegionOperator::AskForChange(ClientHost& host, RegionId region, StoreId j
     if (!cluster_.TryShrink(region)) return Status(StatusCode::kConflict, "a store is damaged");
     request.remove.push_back(leaves);
   }
-  return host.rpc()
-      .Call(Endpoint{NodeIdOf(leader)}, KvMethod::kChangeMembers, Encode(request), DeadlineOf(host))
-      .status();
+  if (removals_.contains(joins)) return Status(StatusCode::kConflict, "the store is being removed");
+  ++additions_[joins];
+  const Status changed =
+      host.rpc().Call(Endpoint{NodeIdOf(leader)}, KvMethod::kChangeMembers, Encode(request), DeadlineOf(host)).status();
+  --additions_[joins];
+  return changed;
+}
+
+bool RegionOperator::MayHaveOwnAddition(StoreId store) const {
+  const auto under_way = additions_.find(store);
+  if (under_way == additions_.end()) return false;
+  const auto names_it = [store](const auto& each) { return each.second.MemberOn(store) != nullptr; };
+  return under_way->second > 0 || std::ranges::any_of(cluster_.oracle().region_laws().regions(), names_it);
 }
 
 /// Goes on after the faults have ended: the run fails if the store never becomes empty.
-void RegionOperator::Remove(ClientHost& host, StoreId store) const {
+void RegionOperator::Remove(ClientHost& host, StoreId store) {
   while (true) {
     const Status drained = host.pd().ChangeStore(PdMethod::kDrainStore, store, DeadlineOf(host));
-    if (drained.code() != StatusCode::kConflict &&
-        host.pd().ChangeStore(PdMethod::kRemoveStore, store, DeadlineOf(host)).ok())
-      break;
+    if (drained.code() != StatusCode::kConflict && !MayHaveOwnAddition(store)) {
+      removals_.insert(store);
+      if (host.pd().ChangeStore(PdMethod::kRemoveStore, store, DeadlineOf(host)).ok()) break;
+    }
     // Another drain may have been left behind by a late copy of its request.
     if (drained.code() == StatusCode::kConflict && stopped_) {
       for (const StoreId other : cluster_.Holders()) Keep(host, other);

@@ -1,7 +1,9 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <optional>
+#include <set>
 
 #include "api/region.h"
 #include "faults/capsule/fault_entry.h"
@@ -40,11 +42,13 @@ class RegionOperator {
   void Split(ClientHost& host, const Region& region, const Random& draw) const;
   void Transfer(ClientHost& host, const Region& region, Random draw) const;
   void Move(ClientHost& host, const Region& region, Random draw) const;
-  void ChangeMembers(ClientHost& host, const Region& region, Random draw) const;
-  void Readd(ClientHost& host, const Region& region, Random draw) const;
+  void ChangeMembers(ClientHost& host, const Region& region, Random draw);
+  void Readd(ClientHost& host, const Region& region, Random draw);
   /// Asks the region's leader, once. An invalid store is neither added nor removed.
-  Status AskForChange(ClientHost& host, RegionId region, StoreId joins, StoreId leaves) const;
-  void Remove(ClientHost& host, StoreId store) const;
+  Status AskForChange(ClientHost& host, RegionId region, StoreId joins, StoreId leaves);
+  void Remove(ClientHost& host, StoreId store);
+  /// Whether the store may have a replica that was added without the placement driver, which cannot know of it at once.
+  bool MayHaveOwnAddition(StoreId store) const;
   void Drain(ClientHost& host, StoreId store, Duration lasts) const;
   /// Stores without a replica of the region.
   std::vector<StoreId> Others(const Region& region) const;
@@ -52,6 +56,9 @@ class RegionOperator {
   SimCluster& cluster_;
   size_t under_way_ = 0;
   bool stopped_ = false;
+  /// The stores that AskForChange has ever added to a region, and how many of those requests are under way.
+  std::map<StoreId, size_t> additions_;
+  std::set<StoreId> removals_;  ///< The stores whose removal has been requested.
   MaintenanceOperator maintenance_{cluster_, stopped_};
 };
 
