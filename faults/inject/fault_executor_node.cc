@@ -21,6 +21,16 @@ CrashKind CrashOf(std::string_view how) {
   return how == "power_loss" ? CrashKind::kPowerLoss : CrashKind::kProcessKill;
 }
 
+/// What the engine needs to turn its logs into tables and to write its manifest anew.
+uint64_t BytesToFlush(sim::SimDisk& disk) {
+  uint64_t bytes = 0;
+  for (const std::string& name : disk.List(kEngineFolder).value_or(std::vector<std::string>())) {
+    if (sim::ClassOf(name) != PathClass::kWal && sim::ClassOf(name) != PathClass::kManifest) continue;
+    bytes += disk.Peek(fmt::format("{}/{}", kEngineFolder, name)).value_or(ByteView()).size();
+  }
+  return bytes;
+}
+
 PathClass ClassOf(std::string_view how) {
   if (how.ends_with("wal")) return PathClass::kWal;
   if (how.ends_with("table")) return PathClass::kTable;
@@ -199,9 +209,15 @@ Status FaultExecutor::LimitSpace(const FaultEntry& fault) {
   for (const NodeId node : fault.targets) {
     sim::SimDisk& disk = world_.DiskOf(node);
     if (disk.FreeBytes()) continue;  // An earlier limit stays.
-    disk.SetSize(disk.used_bytes() + static_cast<uint64_t>(fault.amount));
-    Later(fault, fault.lasts, fmt::format("room{}", node.value()),
-          [this, node] { world_.DiskOf(node).SetSize(std::nullopt); });
+    const auto room = static_cast<uint64_t>(fault.amount);
+    disk.SetSize(disk.used_bytes() + room);
+    // No store can stay within less than it has yet to write. The disk then counts as full, so the store may exit.
+    const bool is_full = room < BytesToFlush(disk);
+    if (is_full) disk.SetCapacity(disk.used_bytes() + room);
+    Later(fault, fault.lasts, fmt::format("room{}", node.value()), [&disk, is_full] {
+      disk.SetSize(std::nullopt);
+      if (is_full) disk.SetCapacity(UINT64_MAX);
+    });
   }
   return Status::Ok();
 }

@@ -137,6 +137,28 @@ std::string OutcomeAfter(std::function<void(sim::World&)> action, RunPlan plan =
   return RunPlanned(std::move(plan), {.external = &intervention}).outcome;
 }
 
+TEST_CASE_FIXTURE(FoundedCluster, "Low space: it explains an exit only if less is left than the engine has to flush") {
+  constexpr int64_t kRoom = kSimulatedReserveBytes / 3;
+  const auto fill = [this](NodeId node, std::string_view file) {
+    return world.DiskOf(node).OpenFile(file, OpenMode::kCreate).value()->WriteAt(0, Bytes(kRoom + 1, 'x')).code();
+  };
+  const auto excuses = [this](NodeId node) {
+    return world.DiskOf(node).fault_counts().at(static_cast<size_t>(sim::DiskFault::kNoSpace));
+  };
+  REQUIRE(fill(NodeId(1), "engine/999999.sst") == StatusCode::kOk);
+  REQUIRE(fill(NodeId(2), "engine/MANIFEST-999999") == StatusCode::kOk);
+  FaultExecutor executor(cluster, nullptr);
+  const FaultEntry fault{.id = "low",
+                         .kind = FaultKind::kLowSpace,
+                         .lasts = seconds(1),
+                         .targets = {NodeId(1), NodeId(2)},
+                         .amount = kRoom};
+  REQUIRE(executor.Execute(fault).ok());
+  for (const NodeId node : fault.targets) CHECK(fill(node, "more") == StatusCode::kNoSpace);
+  CHECK(excuses(NodeId(1)) == 0);
+  CHECK(excuses(NodeId(2)) == 1);
+}
+
 TEST_CASE("Run invariants: the runs of these tests pass without sabotage") {
   CHECK(RunPlanned(FaultlessPlan(false), {}).outcome == "ok");
   CHECK(RunPlanned(FaultlessPlan(true), {}).outcome == "ok");
