@@ -326,6 +326,21 @@ TEST_CASE("Explain: a store that exits is dated by its exit, and comes with what
   CHECK(!Shows(text, "b.jnl"));
 }
 
+TEST_CASE("Explain: a store that exits for lack of space comes with the files that took it") {
+  Timeline timeline{.outcome = "unexplained-exit", .words = "node2 exited by itself at 3.000 s: NO_SPACE: full"};
+  timeline.events = ParseTrace(
+      "0.5 1 node2/disk disk write early.sst at 0 +900 OK\n"
+      "1.0 2 nemesis fault low_space#1 store1 store2, 1 s, room_bytes 100\n"
+      "1.5 3 node2/disk disk write a.sst at 0 +30 OK\n"
+      "1.6 4 nemesis fault low_space#2 store3, 1 s, room_bytes 100\n"
+      "2.0 5 node2/disk disk write a.sst at 30 +40 OK\n"
+      "2.0 6 node1/disk disk write other.sst at 0 +50 OK\n"
+      "3.0 7 node2/boot1 exit NO_SPACE: full\n"
+      "4.0 - invariant verdict unexplained-exit\n");
+  MarkWitness(timeline, 0);
+  CHECK(timeline.words.ends_with("since low_space#1 store1 store2, 1 s, room_bytes 100:\n  70 bytes to a.sst"));
+}
+
 TEST_CASE("WithShortLists: a long list keeps the elements of the subject") {
   CHECK(WithShortLists(R"(keys=["a" "b" "c ]" "d" "e"] x)", {"d"}) == R"(keys=["d" and 4 more] x)");
   CHECK(WithShortLists(R"(key="x=[1 2 3 4 5]")", {}) == R"(key="x=[1 2 3 4 5]")");

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <functional>
+#include <ranges>
 #include <sstream>
 
 #include "faults/shrink/answers.h"
@@ -12,6 +14,7 @@ namespace {
 
 constexpr size_t kSubjectKeysMax = 4;
 constexpr size_t kSubjectTxnsMax = 6;
+constexpr size_t kFillingFilesMax = 4;
 
 bool IsNamedOperation(const std::string& words, const TimelineEvent& event) {
   if (event.kind != "client") return false;
@@ -189,6 +192,35 @@ std::optional<size_t> FirstAnomaly(const Timeline& timeline, const Named& named)
   return first;
 }
 
+/// A line for each of the largest files that a store wrote between the last fault that took its space and its exit.
+std::string FilesThatFilledDisk(const Timeline& timeline) {
+  const TimelineEvent& exit = timeline.events[*timeline.violation];
+  if (exit.kind != "exit" || !exit.text.starts_with("NO_SPACE")) return "";
+  std::map<std::string, uint64_t> written;
+  std::string since = "the run began";
+  for (const TimelineEvent& event : timeline.events | std::views::take(*timeline.violation)) {
+    const bool takes_space = event.kind == "fault" && event.text.contains("room_bytes");
+    if (takes_space && std::ranges::includes(StoresIn(event.text), StoresIn(exit.lane))) {
+      written.clear();
+      since = event.text;
+    }
+    if (event.kind != "disk" || event.lane != exit.lane) continue;
+    std::istringstream words(event.text);  // "write engine/000012.sst at 959 +196 OK"
+    std::string verb;
+    std::string file;
+    std::string ignored;
+    uint64_t bytes = 0;
+    if (words >> verb >> file >> ignored >> ignored >> bytes && verb == "write") written[file] += bytes;
+  }
+  std::multimap<uint64_t, std::string, std::greater<>> by_size;
+  for (const auto& [file, bytes] : written) by_size.emplace(bytes, file);
+  std::string text = "\nIts largest writes since " + since + ":";
+  for (const auto& [bytes, file] : by_size | std::views::take(kFillingFilesMax)) {
+    text += "\n  " + std::to_string(bytes) + " bytes to " + file;
+  }
+  return text;
+}
+
 }  // namespace
 
 void AddAnswers(Timeline& timeline, const std::map<std::string, std::string>& histories) {
@@ -255,6 +287,7 @@ void MarkWitness(Timeline& timeline, uint64_t located) {
     event.witness = i == timeline.violation || i == timeline.anomaly || IsNamedOperation(timeline.words, event) ||
                     (timeline.subject.HasTxnOf(event) && timeline.subject.HasKeyOf(event) && event.kind != "request");
   }
+  timeline.words += FilesThatFilledDisk(timeline);
 }
 
 }  // namespace orrery::faults
