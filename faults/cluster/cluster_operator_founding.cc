@@ -8,6 +8,7 @@
 #include "faults/cluster/sim_dialer.h"
 #include "runtime/base/probe.h"
 #include "runtime/clock.h"
+#include "runtime/log.h"
 #include "server/join/founding.h"
 #include "workloads/access/tenants.h"
 
@@ -59,8 +60,9 @@ void ClusterOperator::Initialise() {
 bool ClusterOperator::RunInitialisation(ClientHost& host) {
   Deadline patience = host.DeadlineIn(kInitialisePatience);
   bool may_be_paused = HasTwoVoters(shape_);
-  const auto retry = [&](const auto& step) {
-    while (!step()) {
+  const auto retry = [&](std::string_view goal, const auto& step) {
+    for (Status status = step(); !status.ok(); status = step()) {
+      ORRERY_LOG(host.runtime().log, LogLevel::kWarn, "operator", "cannot {}: {}", goal, status.ToString());
       if (patience.PassedAt(host.runtime().clock.Now())) {
         // A pause of either voter takes the quorum away, so their progress is judged after the pauses.
         if (!std::exchange(may_be_paused, false)) return false;
@@ -76,14 +78,20 @@ bool ClusterOperator::RunInitialisation(ClientHost& host) {
   const auto found = [&] {
     return founding.by_joining ? FoundByJoining(host, patience) : Found(host.admin(), patience);
   };
-  if (!retry([&] { return found().ok(); })) return false;
+  if (!retry("found the cluster", found)) return false;
   // With a placement driver this goes on behind the answer.
-  if (!retry([&] { return host.admin().Members(host.DeadlineIn(seconds(5))).ok(); })) return false;
+  if (!retry("list the members", [&] { return host.admin().Members(host.DeadlineIn(seconds(5))).status(); }))
+    return false;
   UpgradeClient upgrade(host.runtime(), host.admin(), shape_.placement ? &host.pd() : nullptr);
-  if (shape_.finalized && !founding.by_joining && !retry([&] { return upgrade.Finalize(patience).ok(); })) return false;
+  const auto finalize = [&] { return upgrade.Finalize(patience); };
+  if (shape_.finalized && !founding.by_joining && !retry("finalize the version", finalize)) return false;
   const bool raises_version = !shape_.finalized && founding.version > kFirstClusterVersion;
-  if (raises_version && !retry([&] { return RaiseVersion(host, founding.version, patience).ok(); })) return false;
-  return shape_.access_clients == 0 || retry([&] { return CreateUsers(host, patience); });
+  if (raises_version && !retry("raise the version", [&] { return RaiseVersion(host, founding.version, patience); }))
+    return false;
+  const auto create_users = [&] {
+    return CreateUsers(host, patience) ? Status::Ok() : Status(StatusCode::kTimeout, "not every store has them");
+  };
+  return shape_.access_clients == 0 || retry("create the users", create_users);
 }
 
 Status ClusterOperator::Found(AdminClient& admin, Deadline deadline) {

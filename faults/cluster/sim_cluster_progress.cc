@@ -16,7 +16,11 @@ bool SimCluster::Whole() const {
 
 std::string SimCluster::WhyNotWhole() const {
   std::string why = OperatorIdle() ? "" : " operator busy;";
-  for (const StoreId store : damaged()) why += " store " + ToString(store) + " damaged;";
+  for (const StoreId store : damaged()) {
+    const char* const repair =
+        shape_.placement ? "a group still counts on a replica that it has lost" : "the operator has not replaced it";
+    why += " store " + ToString(store) + " damaged: " + (damage_.IsRotten(store) ? "its disk has rot" : repair) + ";";
+  }
   for (const StoreId store : leaving_) why += " store " + ToString(store) + " not removed;";
   for (const StoreId store : Holders()) {
     if (!world_.IsUp(NodeIdOf(store))) why += " store " + ToString(store) + " down;";

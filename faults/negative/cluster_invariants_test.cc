@@ -137,6 +137,13 @@ std::string OutcomeAfter(std::function<void(sim::World&)> action, RunPlan plan =
   return RunPlanned(std::move(plan), {.external = &intervention}).outcome;
 }
 
+TEST_CASE_FIXTURE(FoundedCluster, "A cluster that is not whole says why a store counts as damaged") {
+  cluster.MarkRotten(StoreId(2));
+  CHECK(cluster.WhyNotWhole().contains("store 2 damaged: its disk has rot;"));
+  cluster.LoseDisk(StoreId(2));
+  CHECK(cluster.WhyNotWhole().contains("store 2 damaged: the operator has not replaced it;"));
+}
+
 TEST_CASE_FIXTURE(FoundedCluster, "Low space: it explains an exit only if less is left than the engine has to flush") {
   constexpr int64_t kRoom = kSimulatedReserveBytes / 3;
   const auto fill = [this](NodeId node, std::string_view file) {
