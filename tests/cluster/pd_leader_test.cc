@@ -220,10 +220,10 @@ TEST_CASE("PdLeader: a learner is promoted only once the log has it, however man
       driver.other_voters = others;
       driver.BeginMove();
       driver.log_is_full = true;
-      CHECK_FALSE(driver.ReportLearner().starts_with("promote"));
+      CHECK(driver.ReportLearner() == ToString(AddLearner(VoterOn(3).life)));
       driver.log_is_full = false;
       CHECK(driver.ReportLearner() == ToString(AddLearner(VoterOn(3).life)));
-      CHECK(driver.ReportLearner().starts_with("promote store 3"));
+      CHECK(driver.ReportLearner() == (others.empty() ? "promote store 3" : "promote store 3 instead of store 1"));
     });
   }
 }
