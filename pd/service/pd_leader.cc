@@ -390,6 +390,10 @@ std::map<StoreId, Share> SharesOf(const ClusterView& view) {
     for (const RegionMember& member : report.region.members) ++shares[member.life.store].replicas;
     if (const RegionMember* leader = report.Leader(); leader != nullptr) ++shares[leader->life.store].leaders;
   }
+  // Whoever sees a draining store without replicas may stop it, so the count is the one that a removal waits for.
+  for (const auto& [id, store] : view.stores()) {
+    if (shares[id].replicas == 0) shares[id].replicas = DrainProgressOf(view, {}, id).replicas;
+  }
   return shares;
 }
 

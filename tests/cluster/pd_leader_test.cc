@@ -194,9 +194,11 @@ TEST_CASE("PdLeader: a new leader removes no store, and calls none empty, before
     driver.LeadAnew();
     CHECK(driver.leader.DrainStore(drained).ok());
     CHECK(driver.leader.ShowStore(drained).value().replicas == 1);
+    CHECK(driver.leader.Overview().value().stores.at(2).replicas == 1);
     CHECK(driver.leader.RemoveStore(drained).code() == StatusCode::kUnavailable);
     driver.ReportRegionOn(1, 5);
     CHECK(driver.leader.ShowStore(drained).value().replicas == 0);
+    CHECK(driver.leader.Overview().value().stores.at(2).replicas == 0);
     CHECK(driver.leader.RemoveStore(drained).ToString() == "OK");
     driver.LeadAnew();
     CHECK(driver.leader.RemoveStore(drained).ToString() == "OK");
