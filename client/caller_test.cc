@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "api/access/access_denied.h"
+#include "client/inspect.h"
 #include "client/pd_client.h"
 #include "client/txn/region_caller.h"
 #include "runtime/clock.h"
@@ -111,6 +112,20 @@ TEST_CASE("Caller: a call past busy answers ends with the first other answer, or
   CHECK(call(3, kConflict) == std::pair(kConflict, size_t{4}));
   CHECK(call(0, kNotLeader) == std::pair(kNotLeader, size_t{1}));
   CHECK(call(SIZE_MAX, kConflict).first == kBusy);
+}
+
+TEST_CASE("Caller: a process that is busy at first is still inspected and identified") {
+  const auto busy_twice = [](Bytes payload) {
+    return [payload](Runtime&, size_t number) {
+      return number < 2 ? RpcReply(Scripted(StatusCode::kBusy)) : RpcReply(payload);
+    };
+  };
+  CHECK(RunCaller(ClusterMethod::kInspect, busy_twice(Bytes()), [](Runtime& runtime, RpcClient& rpc) {
+          CHECK(InspectProcesses(runtime, rpc, {kCalledStore}, InSeconds(runtime, 5)).at(kCalledStore).ok());
+        }) == 3);
+  CHECK(RunCaller(KvMethod::kIdentify, busy_twice(Encode(IdentifyResponse())), [](Runtime& runtime, RpcClient& rpc) {
+          CHECK(IdentifyStores(runtime, rpc, {kCalledStore}, InSeconds(runtime, 5)).at(kCalledStore).ok());
+        }) == 3);
 }
 
 TEST_CASE("Caller: the effect of a method decides what a failure after a lost answer means") {

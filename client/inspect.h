@@ -10,8 +10,8 @@
 #include "runtime/base/time.h"
 #include "runtime/rpc/rpc_types.h"
 
-/// Requests to single processes about themselves. None is retried. Errors are those of Caller::CallOnce, and
-/// kVersionMismatch from a process of release 0.1.0.
+/// Requests to single processes about themselves. One that only reads is repeated if the process is busy and time is
+/// left. Errors are those of Caller::CallOnce, and kVersionMismatch from a process of release 0.1.0.
 namespace orrery {
 
 class RpcClient;
