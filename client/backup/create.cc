@@ -19,6 +19,13 @@ constexpr int kStatesMax = 5;
 constexpr int kRenewalsPerHold = 4;
 constexpr TunableDuration kHoldChangeTimeout("timeout.backup.hold_change", seconds(2), milliseconds(1));
 
+/// Fails with kConflict if a restore or an import has closed keys of `scope`. `borders` is that of ListFences.
+Status CheckNoRestore(Cluster& cluster, const std::vector<KeySpan>& scope, std::vector<Bytes>* borders = nullptr) {
+  ORRERY_ASSIGN_OR_RETURN(const std::vector<Fence> fences, cluster.ListFences(scope, borders));
+  if (fences.empty()) return Status::Ok();
+  return {StatusCode::kConflict, "keys are closed by " + fences.front().ToString() + ": finish or abort it first"};
+}
+
 class ClusterBackup final : public RowSource {
  public:
   ClusterBackup(Cluster& cluster, Copier& copier, const CreateOptions& options, std::vector<Bytes> borders,
@@ -107,6 +114,11 @@ class ClusterBackup final : public RowSource {
     }
     // The cut may have outlasted the hold. A read notices if that has cost any versions.
     HoldVersions(cut.at, options_.hold, Deadline::After(runtime_.clock.Now(), kHoldChangeTimeout.Get())).IgnoreError();
+    // A restore that has begun by now may give its rows an earlier timestamp, and add its users only at its end.
+    if (const Status alone = CheckNoRestore(cluster_, draft_.scope); !alone.ok()) {
+      HoldPins(cluster_, cut.id, cut.pins, Duration());
+      return alone;
+    }
     ORRERY_ASSIGN_OR_RETURN(const KeyspaceLives keyspaces, cluster_.KeyspaceLivesSince(Timestamp(UINT64_MAX)));
     ORRERY_ASSIGN_OR_RETURN(auto deleted_keyspaces, cluster_.DeletedKeyspaces());
     ORRERY_ASSIGN_OR_RETURN(Bytes access, options_.with_access ? cluster_.ExportAccess() : Bytes());
@@ -273,11 +285,7 @@ Result<Manifest> CreateBackup(Cluster& cluster, Repository& repository, const Cr
   }
   // This also finds every leader and wakes every region, so that the pause of raw writes is short.
   std::vector<Bytes> borders;
-  ORRERY_ASSIGN_OR_RETURN(const std::vector<Fence> fences, cluster.ListFences(options.scope, &borders));
-  if (!fences.empty()) {
-    return Status(StatusCode::kConflict,
-                  "keys are closed by " + fences.front().ToString() + ": finish or abort it first");
-  }
+  ORRERY_RETURN_IF_ERROR(CheckNoRestore(cluster, options.scope, &borders));
   return ClusterBackup(cluster, *copier, options, std::move(borders), history.present).Run();
 }
 

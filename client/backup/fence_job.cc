@@ -36,14 +36,15 @@ Status NotEmpty(ByteView row_key) {
   return {StatusCode::kAlreadyExists, "the target is not empty: it holds the " + DescribeRowKey(row_key)};
 }
 
-Status FenceJob::BeginFilling(Timestamp after, bool advances_time) {
+Status FenceJob::BeginFilling(Timestamp after, bool advances_time, const std::function<Status()>& prepare) {
   if (fence_.phase == FencePhase::kClosed) ORRERY_RETURN_IF_ERROR(Advance(FencePhase::kClosed));
   if (fence_.phase == FencePhase::kClosed) {
     const Result<Timestamp> newest = CheckEmpty();
     // Another process may have gone ahead with the same job: then what was found are the job's own rows.
     if (newest.code() == StatusCode::kAlreadyExists) ORRERY_RETURN_IF_ERROR(Advance(FencePhase::kClosed));
     if (fence_.phase == FencePhase::kClosed) {
-      ORRERY_RETURN_IF_ERROR(newest.ok() ? ChooseTimestamps(std::max(after, *newest), advances_time) : newest.status());
+      ORRERY_RETURN_IF_ERROR(newest.status());
+      ORRERY_RETURN_IF_ERROR(ChooseTimestamps(std::max(after, *newest), advances_time, prepare));
     }
   }
   return Advance(FencePhase::kFilling);
@@ -128,7 +129,7 @@ Result<Timestamp> FenceJob::CheckEmpty() {
 }
 
 /// Redis names the generations of a collection by timestamps, which therefore must not come again.
-Status FenceJob::ChooseTimestamps(Timestamp after, bool advances_time) {
+Status FenceJob::ChooseTimestamps(Timestamp after, bool advances_time, const std::function<Status()>& prepare) {
   if (cluster_.pd() == nullptr) {  // Such a cluster has only raw rows.
     fence_.start = Timestamp(1);
     fence_.commit = Timestamp(2);
@@ -150,6 +151,7 @@ Status FenceJob::ChooseTimestamps(Timestamp after, bool advances_time) {
                           behind_ms / 1000)};
     }
   }
+  if (prepare) ORRERY_RETURN_IF_ERROR(prepare());
   ORRERY_ASSIGN_OR_RETURN(fence_.commit, cluster_.Now());
   return Status::Ok();
 }

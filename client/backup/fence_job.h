@@ -1,5 +1,7 @@
 #pragma once
 
+#include <functional>
+
 #include "client/backup/cluster.h"
 
 namespace orrery::backup {
@@ -19,7 +21,8 @@ class FenceJob {
   /// Closes the ranges, verifies that they are empty, and lets them accept rows with timestamps later than `after`.
   /// kAlreadyExists names a key that they hold; kConflict names another job that has closed them. kInvalidArgument if
   /// `after` is over a minute ahead of the cluster's time, unless `advances_time` allows moving that time forward.
-  Status BeginFilling(Timestamp after, bool advances_time = false);
+  /// `prepare` does what must be older than the rows. It is not called if the job has its timestamps already.
+  Status BeginFilling(Timestamp after, bool advances_time = false, const std::function<Status()>& prepare = {});
   /// Opens the ranges to clients, with the job's rows in them. Requires: all rows were acknowledged.
   Status Complete();
   /// Erases the job's rows and opens the ranges. kConflict if the job is complete, or may have been.
@@ -31,7 +34,7 @@ class FenceJob {
   Status CheckFences(const Fences& fences, FencePhase phase);
   /// Fails with kAlreadyExists if the ranges hold a key. Otherwise returns the largest timestamp of any record in them.
   Result<Timestamp> CheckEmpty();
-  Status ChooseTimestamps(Timestamp after, bool advances_time);
+  Status ChooseTimestamps(Timestamp after, bool advances_time, const std::function<Status()>& prepare);
   /// Sends `method` for all ranges of the job, region by region, and calls `seen` with each response.
   Status Step(StoreMethod method, FunctionRef<Status(const backuppb::FencedStepResponse&)> seen);
 

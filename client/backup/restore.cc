@@ -120,7 +120,8 @@ class Restoration {
 
   /// Errors that a second run would meet again end the job.
   Status FillOrAbort(FenceJob& job) {
-    Status status = job.BeginFilling(manifest_.at, options_.advances_time);
+    // The keyspaces come first, or a change log would have a moment with their rows and without their names.
+    Status status = job.BeginFilling(manifest_.at, options_.advances_time, [this] { return MapKeyspaces(); });
     bool is_final = status.code() == StatusCode::kAlreadyExists || status.code() == StatusCode::kConflict;
     if (status.ok()) status = Fill(job.fence());
     if (status.ok()) status = witness_.Confirm(cluster_.Soon());
@@ -138,10 +139,16 @@ class Restoration {
     return LeftClosed(aborted.Wrap(std::string(status.message()) + "; aborting the job"));
   }
 
+  /// Creates those that the cluster lacks.
+  Status MapKeyspaces() {
+    if (is_mapped_) return Status::Ok();
+    ORRERY_ASSIGN_OR_RETURN(keyspaces_, KeyspaceMap::ByName(cluster_, repository_, manifest_));
+    is_mapped_ = true;
+    return Status::Ok();
+  }
+
   Status Fill(const Fence& fence) {
-    if (!options_.only) {
-      ORRERY_ASSIGN_OR_RETURN(keyspaces_, KeyspaceMap::ByName(cluster_, repository_, manifest_));
-    }
+    ORRERY_RETURN_IF_ERROR(MapKeyspaces());
     ORRERY_RETURN_IF_ERROR(keyspaces_.CheckTargets(cluster_));
     now_ms_ = cluster_.pd() == nullptr ? WallMs(runtime_) : PhysicalMs(fence.commit);
     std::vector<const Segment*> segments;
@@ -361,6 +368,7 @@ class Restoration {
   const Manifest& manifest_;
   const RestoreOptions& options_;
   KeyspaceMap keyspaces_{options_.only.value_or(Keyspace()), options_.into};
+  bool is_mapped_ = options_.only.has_value();
   /// Directories that are put back during the job take acknowledged rows with them, and may keep its fence.
   HistoryWitness witness_{cluster_.pd(), {}};
   uint64_t now_ms_ = 0;

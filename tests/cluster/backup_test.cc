@@ -1,10 +1,21 @@
-// Backups of many regions, from far away.
+// Backups of many regions, from far away, and beside a restore.
 
 #include <doctest/doctest.h>
 #include <fmt/core.h>
 
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <set>
+#include <vector>
+
 #include "client/backup/create.h"
+#include "client/backup/fence_job.h"
 #include "client/backup/raw_cut.h"
+#include "client/backup/restore.h"
+#include "client/keyspace_client.h"
+#include "client/transaction.h"
+#include "client/txn/region_caller.h"
 #include "faults/cluster/client_host.h"
 #include "runtime/fiber/scheduler.h"
 #include "tests/cluster/cluster_fixture.h"
@@ -17,6 +28,10 @@ constexpr uint64_t kFarRegions = 400;
 
 Bytes FarKey(uint64_t number) {
   return fmt::format("k{:05}", number % kFarRegions);
+}
+
+backup::Cluster OneStoreClient(faults::ClientHost& host) {
+  return {host.runtime(), host.rpc(), host.kv(), &host.pd(), {.stores = {StoreId(1)}}, seconds(60)};
 }
 
 TEST_CASE("Backup: the round trips of a consistent cut do not grow with the regions") {
@@ -36,7 +51,7 @@ TEST_CASE("Backup: the round trips of a consistent cut do not grow with the regi
   cluster.world().SlowLink({far}, {NodeId(1)}, 500);
   std::optional<Result<backup::Manifest>> made;
   const auto back_up = [&](faults::ClientHost& host) {
-    backup::Cluster source(host.runtime(), host.rpc(), host.kv(), &host.pd(), {.stores = {StoreId(1)}}, seconds(60));
+    backup::Cluster source = OneStoreClient(host);
     MemoryObjectStore store;
     backup::Repository repository(store);
     made = backup::CreateBackup(source, repository, {.source = "far", .scope = backup::ScopeOf(std::nullopt, true)});
@@ -72,6 +87,83 @@ TEST_CASE("Backup: a confirmation that is refused as busy is repeated, and the c
   }}));
   CHECK(cluster.ProbeCount("region.read.queue_full") >= 2);
   CHECK(cluster.ProbeCount("backup.cut_retried") == 0);
+}
+
+TEST_CASE("Backup: its moment never lies within a restore, whose keyspaces and users may still be missing") {
+  Cluster cluster({.stores = 1, .founders = 1, .clients = 2, .placement = true, .replicas = 1});
+  REQUIRE(cluster.Initialise().ok());
+  REQUIRE(cluster.Finalize().ok());
+  NodeId far;
+  REQUIRE(cluster.RunOnClients({[&](faults::ClientHost& host) { far = host.runtime().network.self().node; }}));
+  cluster.world().SlowLink({far}, {NodeId(1)}, 500);
+  const std::vector<KeySpan> scope = backup::ScopeOf(std::nullopt, true);
+  bool raw_per_key = false;
+  SUBCASE("with a cut") {}
+  SUBCASE("without a cut") {
+    raw_per_key = true;
+  }
+  std::set<bool> outcomes;
+  for (int64_t delay_ms = 0; delay_ms < 1'000; delay_ms += 10) {
+    CAPTURE(delay_ms);
+    std::optional<Result<backup::Manifest>> made;
+    Timestamp restored_at;
+    const auto back_up = [&](faults::ClientHost& host) {
+      backup::Cluster source = OneStoreClient(host);
+      MemoryObjectStore store;
+      backup::Repository repository(store);
+      made = backup::CreateBackup(source, repository, {.source = "far", .scope = scope, .raw_per_key = raw_per_key});
+    };
+    const auto restore = [&](faults::ClientHost& host) {
+      host.runtime().scheduler.SleepFor(milliseconds(delay_ms));
+      backup::Cluster target = OneStoreClient(host);
+      backup::FenceJob job(target, backup::NewFence(target, "restore", scope).value());
+      REQUIRE(job.BeginFilling(Timestamp()).ToString() == "OK");
+      restored_at = job.fence().commit;
+      host.runtime().scheduler.SleepFor(seconds(20));
+      REQUIRE(job.Complete().ok());
+    };
+    REQUIRE(cluster.RunOnClients({back_up, restore}, minutes(5)));
+    outcomes.insert(made->ok());
+    if (made->ok()) {
+      CHECK(made->value().at < restored_at);
+    } else {
+      CHECK(made->status().message().contains("keys are closed by"));
+    }
+  }
+  CHECK(outcomes.size() == 2);
+}
+
+TEST_CASE("Restore: there is no moment that has its rows and lacks its keyspaces") {
+  MemoryObjectStore store;
+  backup::Repository repository(store);
+  backup::Manifest manifest;
+  const auto in_new_cluster = [](const Cluster::Body& body) {
+    Cluster cluster({.stores = 1, .founders = 1, .clients = 1, .placement = true, .replicas = 1});
+    REQUIRE(cluster.Initialise().ok());
+    REQUIRE(cluster.Finalize().ok());
+    REQUIRE(cluster.RunOnClients({body}, minutes(5)));
+  };
+  in_new_cluster([&](faults::ClientHost& host) {
+    const Deadline deadline = host.DeadlineIn(seconds(30));
+    REQUIRE(EnsureKeyspace(host.pd(), {.name = "shop"}, deadline).ok());
+    const std::unique_ptr<Transaction> writer = host.transactions().Begin({}, deadline).value();
+    REQUIRE(writer->Put("key", "value", deadline).ok());
+    REQUIRE(writer->Commit(deadline).ok());
+    backup::Cluster source = OneStoreClient(host);
+    const backup::CreateOptions options{.source = "test", .scope = backup::ScopeOf(std::nullopt, true)};
+    manifest = backup::CreateBackup(source, repository, options).value();
+  });
+  in_new_cluster([&](faults::ClientHost& host) {
+    backup::Cluster target = OneStoreClient(host);
+    const backup::RestoreOptions options{.source = "test", .target = manifest.scope, .advances_time = true};
+    REQUIRE(backup::Restore(target, repository, manifest, options).status().ToString() == "OK");
+    const std::vector<KeyspaceLife> lives = target.KeyspaceLivesSince(Timestamp()).value().lives;
+    const auto shop = std::ranges::find(lives, "shop", &KeyspaceLife::name);
+    REQUIRE(shop != lives.end());
+    const KeySpan rows{.begin = TxnRow("key"), .end = TxnRow("later")};
+    CHECK(target.Read(rows, 1024, shop->created).value().rows.empty());
+    CHECK_FALSE(target.Read(rows, 1024, target.Now().value()).value().rows.empty());
+  });
 }
 
 }  // namespace
