@@ -105,7 +105,14 @@ class SizeRun:
         for places in first_places(rows):
             raw.write(draw, places)
         self._figures["load: MB/s"] = rows * RAW_VALUE_BYTES / MB / (time.monotonic() - began)
+        self._await_checkpoints()
+        self._await_first_search()
+        self._figures.update({"on disk: MB": file_bytes(self._cluster.folder) / MB, "raw rows": raw.count,
+                              "Redis keys": redis.count, "regions": len(self._cluster.ctl("region", "list"))})
+        return raw, redis
 
+    def _await_checkpoints(self) -> None:
+        """Until all rows that were written are in tables. Nothing may write meanwhile."""
         unsettled = set(FOUNDERS)
 
         def have_settled() -> bool:
@@ -118,10 +125,6 @@ class SizeRun:
 
         self._begin("waiting for checkpoints and compactions")
         wait_for("the journals are empty, and no compaction runs", STALL_SECONDS, have_settled)
-        self._await_first_search()
-        self._figures.update({"on disk: MB": file_bytes(self._cluster.folder) / MB, "raw rows": raw.count,
-                              "Redis keys": redis.count, "regions": len(self._cluster.ctl("region", "list"))})
-        return raw, redis
 
     def _await_first_search(self) -> None:
         """Every loaded key is searched once for garbage, when the retention has passed. That is a cost of the load, and
@@ -260,30 +263,39 @@ class SizeRun:
 
     def _back_up(self, load: SteadyLoad) -> tuple[int, str]:
         """Returns the digest of the Redis keys in the last backup. The load's raw rows then go to another keyspace."""
+        # An incremental backup reads the memtables, the tables that hold a change, and what is left of locks. So that both sizes
+        # have the same there, older rows go into tables first, and the changes commit without locks.
+        with load.narrowed():
+            with load.paused():
+                self._await_checkpoints()
+            load.pause_after(self._waits.outage)
+            self._back_up_all(load.raw.keyspace)
+            # Every few minutes a compaction mixes changes with older rows, at any size. That hardly happens before both of two
+            # backups in a row, so the cheaper one counts.
+            with load.paused():
+                read, written = self._back_up_changes("Redis", "DEFAULT")
+                self._await_checkpoints()
+            load.pause_after(self._waits.outage)
+            with load.paused():
+                read_again, written_again = self._back_up_changes("Redis", "DEFAULT")
+                self._figures["incremental backup, Redis: rows read"] = min(read, read_again)
+                self._figures["incremental backup, Redis: rows written"] = max(written, written_again)
+                self._back_up_changes("raw", load.raw.keyspace)
+                self._verify(load)
+                load.raw = RawRows(self._cluster, "DEFAULT")
+                return transactional_digest(self._cluster, "DEFAULT")
+
+    def _back_up_all(self, raw_keyspace: str) -> None:
         self._begin("full backups")
-        load.pause_after(self._waits.outage)
         began = time.monotonic()
         stored = sum(run_long(self._cluster, "backup", "create", self._location(keyspace), "--keyspace", keyspace)["bytes"]
-                     for keyspace in ("DEFAULT", load.raw.keyspace))
+                     for keyspace in ("DEFAULT", raw_keyspace))
         self._figures["backup: MB/s"] = stored / MB / (time.monotonic() - began)
-        self._begin("incremental backups")
-        # A backup reads the tables that hold a change. Every few minutes a compaction mixes changes with older rows, at any
-        # size. That hardly happens before both of two backups in a row, so the cheaper one counts.
-        with load.paused():
-            read, written = self._back_up_changes("Redis", "DEFAULT")
-        load.pause_after(self._waits.outage)
-        with load.paused():
-            read_again, written_again = self._back_up_changes("Redis", "DEFAULT")
-            self._figures["incremental backup, Redis: rows read"] = min(read, read_again)
-            self._figures["incremental backup, Redis: rows written"] = max(written, written_again)
-            self._back_up_changes("raw", load.raw.keyspace)
-            self._verify(load)
-            load.raw = RawRows(self._cluster, "DEFAULT")
-            return transactional_digest(self._cluster, "DEFAULT")
 
     def _back_up_changes(self, kind: str, keyspace: str) -> tuple[float, float]:
         """Returns the rows that the stores have read and written for the backup."""
         step = f"incremental backup, {kind}"
+        self._begin(step)
         with self.meter.counting(step):
             backup = run_long(self._cluster, "backup", "create", self._location(keyspace), "--keyspace", keyspace,
                               "--incremental")
