@@ -7,7 +7,7 @@ set(libraries orrery_sim_rocks_hooks orrery_cluster_fixture orrery_coprocessor_t
 
 orrery_test(orrery_cluster_test
   SOURCES cluster_test.cc placement_test.cc sleep_test.cc split_test.cc startup_test.cc status_test.cc timeouts_test.cc
-          ended_leadership_test.cc
+          ended_leadership_test.cc late_copies_test.cc
   LIBRARIES ${libraries} orrery_current_regions)
 orrery_test(orrery_duplicate_store_test SOURCES addressed_network.cc duplicate_store_test.cc LIBRARIES ${libraries})
 orrery_test(orrery_cluster_raw_test

@@ -7,8 +7,13 @@
 namespace orrery {
 namespace {
 
-/// Without a fault, no client gives an attempt up so soon.
+/// Without a fault or an injection, no client gives an attempt up so soon.
 constexpr Duration kSingleAttemptWithin = milliseconds(100);
+
+/// A short timeout or a failing call may end an attempt at once, while its request is still on its way.
+uint64_t CutAttempts(const WorkloadClient& client) {
+  return client.observer->Injections("timeout.") + client.observer->Injections("error.");
+}
 
 }  // namespace
 
@@ -21,10 +26,12 @@ uint64_t LateCopies::CopiesSoFar(const WorkloadClient& client) {
 void LateCopies::OnSending(const WorkloadClient& client) {
   ++open_;
   sent_ = client.runtime.clock.Now();
+  cut_attempts_ = CutAttempts(client);
 }
 
 void LateCopies::OnAnswered(const WorkloadClient& client) {
   ORRERY_ASSERT(open_ > 0);
+  if (CutAttempts(client) != cut_attempts_) return;
   const bool is_prompt = client.runtime.clock.Now() - sent_ <= kSingleAttemptWithin;
   if (is_prompt && client.observer->LongestCalm(kSingleAttemptWithin) >= kSingleAttemptWithin) --open_;
 }

@@ -28,6 +28,7 @@ class LateCopies {
   uint64_t copies_;
   uint64_t open_ = 0;  ///< Requests of which an attempt may be unanswered.
   Instant sent_;
+  uint64_t cut_attempts_ = 0;  ///< The injections that can end an attempt, up to `sent_`.
 };
 
 }  // namespace orrery
