@@ -8,6 +8,7 @@
 #include "runtime/clock.h"
 #include "runtime/fiber/change_scope.h"
 #include "runtime/fiber/retry.h"
+#include "runtime/fiber/task_group.h"
 #include "runtime/log.h"
 #include "runtime/runtime.h"
 
@@ -144,6 +145,21 @@ RpcReply Caller::CallPastBusy(Target to, const CallRequest& request, Deadline de
     return reply.status.code() == StatusCode::kBusy ? NextTry::Later(reply.status) : reply.status;
   });
   return reply;
+}
+
+/// Each store has a fiber of its own, so that a silent store does not use up the time for asking a busy one again.
+std::map<StoreId, RpcReply> Caller::CollectReplies(const std::vector<StoreId>& stores, const CallRequest& request,
+                                                   Deadline deadline) {
+  std::map<StoreId, RpcReply> replies;
+  TaskGroup calls(runtime_.domain, "call all", SIZE_MAX);
+  for (const StoreId store : stores) {
+    if (!replies.emplace(store, Status(StatusCode::kUnavailable, "this process is stopping")).second) continue;
+    calls.Spawn("call", [&, store] { replies.at(store) = CallPastBusy(store, request, deadline); });
+  }
+  calls.JoinAll();
+  // The ChangeScope of this fiber does not cover the others.
+  for (const auto& [store, reply] : replies) NoteIfChanged(EffectOfRequest(request), reply.status);
+  return replies;
 }
 
 SendOutcome Caller::Send(const CallRequest& request, Deadline deadline, FunctionRef<Next(SendOutcome&)> step) {

@@ -120,17 +120,11 @@ class Caller {
   PendingCall Start(Target to, const CallRequest& request, Deadline deadline);
   /// Begins a single attempt, and calls `done` as RpcClient::CallThen does. Does not suspend.
   void Start(Target to, const CallRequest& request, Deadline deadline, std::function<void(RpcReply)> done);
-  /// Makes a single attempt at all `stores` at once, and passes each answer to `decode`, which returns a Result.
-  /// Suspends.
+  /// As CallPastBusy, for all `stores` at once. Passes each answer to `decode`, which returns a Result. Suspends.
   template <class Stores, class Decode>
   auto CallAll(const Stores& stores, const CallRequest& request, Deadline deadline, Decode decode) {
-    std::map<StoreId, PendingCall> calls;
-    for (const StoreId store : stores) {
-      if (!calls.contains(store)) calls[store] = Start(store, request, deadline);
-    }
     std::map<StoreId, decltype(decode(ByteView()))> answers;
-    for (auto& [store, call] : calls) {
-      const RpcReply reply = call.Get();
+    for (const auto& [store, reply] : CollectReplies({stores.begin(), stores.end()}, request, deadline)) {
       answers.emplace(store, reply.ok() ? decode(reply.payload) : reply.status);
     }
     return answers;
@@ -167,6 +161,8 @@ class Caller {
   const ClientOptions& options() const { return options_; }
 
  private:
+  std::map<StoreId, RpcReply> CollectReplies(const std::vector<StoreId>& stores, const CallRequest& request,
+                                             Deadline deadline);
   PendingCall::Finish Begin(Target to, const CallRequest& request);
   Deadline AttemptEnd(const CallRequest& request, size_t timeouts) const;
   bool AwaitWindow(StoreId store, size_t bytes, Deadline deadline, SendWindows::Slot& slot);

@@ -43,6 +43,7 @@ class CallerHost final : public Node {
 };
 
 /// Runs `body` to its end against store 1, which serves `method` with `handler`. Returns how many requests it got.
+/// Store 3 takes the same requests, and never answers.
 size_t RunCaller(RpcMethod method, const ScriptedHandler& handler, const CallerBody& body) {
   size_t requests = 0;
   bool has_ended = false;
@@ -56,6 +57,14 @@ size_t RunCaller(RpcMethod method, const ScriptedHandler& handler, const CallerB
   add(1, [&](Runtime& runtime, RpcTransport& transport) {
     RpcServer server(transport);
     server.Register(method, "scripted", [&](const RpcContext&, ByteView) { return handler(runtime, requests++); });
+    runtime.scheduler.SleepFor(minutes(60));
+  });
+  add(3, [&](Runtime& runtime, RpcTransport& transport) {
+    RpcServer server(transport);
+    server.Register(method, "silent", [&](const RpcContext&, ByteView) {
+      runtime.scheduler.SleepFor(minutes(60));
+      return RpcReply();
+    });
     runtime.scheduler.SleepFor(minutes(60));
   });
   add(2, [&](Runtime& runtime, RpcTransport& transport) {
@@ -126,6 +135,22 @@ TEST_CASE("Caller: a process that is busy at first is still inspected and identi
   CHECK(RunCaller(KvMethod::kIdentify, busy_twice(Encode(IdentifyResponse())), [](Runtime& runtime, RpcClient& rpc) {
           CHECK(IdentifyStores(runtime, rpc, {kCalledStore}, InSeconds(runtime, 5)).at(kCalledStore).ok());
         }) == 3);
+}
+
+TEST_CASE("Caller: a silent store does not keep a call to all from asking a busy store again") {
+  constexpr StoreId kSilentStore{3};
+  const auto answer = [](Runtime&, size_t number) { return number < 2 ? Scripted(StatusCode::kBusy) : Status::Ok(); };
+  const size_t requests = RunCaller(ClusterMethod::kSettings, answer, [&](Runtime& runtime, RpcClient& rpc) {
+    const ChangeScope scope;
+    const CallRequest request{.method = ClusterMethod::kSettings, .effect = MethodEffect::kIdempotent};
+    const auto answers = Caller(runtime, rpc)
+                             .CallAll(std::vector{kSilentStore, kCalledStore, kCalledStore}, request,
+                                      InSeconds(runtime, 5), [](ByteView) { return Result<bool>(true); });
+    CHECK(answers.at(kCalledStore).ok());
+    CHECK(answers.at(kSilentStore).code() == StatusCode::kUnknownOutcome);
+    CHECK(scope.Conclude(Scripted(StatusCode::kConflict)).code() == StatusCode::kUnknownOutcome);
+  });
+  CHECK(requests == 3);
 }
 
 TEST_CASE("Caller: the effect of a method decides what a failure after a lost answer means") {

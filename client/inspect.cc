@@ -3,21 +3,6 @@
 #include "client/caller.h"
 
 namespace orrery {
-namespace {
-
-/// A store is busy for a moment after a pause, and callers take a store without an answer for one that is down.
-template <class Stores, class Decode>
-auto AskEach(Caller caller, const Stores& stores, const CallRequest& request, Deadline deadline, Decode decode) {
-  auto answers = caller.CallAll(stores, request, deadline, decode);
-  for (auto& [store, answer] : answers) {
-    if (answer.code() != StatusCode::kBusy) continue;
-    const RpcReply reply = caller.CallPastBusy(store, request, deadline);
-    answer = reply.ok() ? decode(reply.payload) : reply.status;
-  }
-  return answers;
-}
-
-}  // namespace
 
 Result<clusterpb::ProcessInfo> ProcessInfoOf(const RpcReply& reply) {
   ORRERY_RETURN_IF_ERROR(reply.status);
@@ -25,13 +10,13 @@ Result<clusterpb::ProcessInfo> ProcessInfoOf(const RpcReply& reply) {
 }
 
 ProcessInfos InspectProcesses(Runtime& runtime, RpcClient& rpc, const std::set<StoreId>& stores, Deadline deadline) {
-  return AskEach(Caller(runtime, rpc), stores, {ClusterMethod::kInspect}, deadline,
-                 ParseClusterMessage<clusterpb::ProcessInfo>);
+  return Caller(runtime, rpc)
+      .CallAll(stores, {ClusterMethod::kInspect}, deadline, ParseClusterMessage<clusterpb::ProcessInfo>);
 }
 
 std::map<StoreId, Result<IdentifyResponse>> IdentifyStores(Runtime& runtime, RpcClient& rpc,
                                                            const std::vector<StoreId>& stores, Deadline deadline) {
-  return AskEach(Caller(runtime, rpc), stores, {KvMethod::kIdentify}, deadline, Decode<IdentifyResponse>);
+  return Caller(runtime, rpc).CallAll(stores, {KvMethod::kIdentify}, deadline, Decode<IdentifyResponse>);
 }
 
 Status PrepareVersion(Runtime& runtime, RpcClient& rpc, const StoreLife& process, uint32_t version, Deadline deadline,
