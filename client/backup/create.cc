@@ -114,11 +114,20 @@ class ClusterBackup final : public RowSource {
     }
     // The cut may have outlasted the hold. A read notices if that has cost any versions.
     HoldVersions(cut.at, options_.hold, Deadline::After(runtime_.clock.Now(), kHoldChangeTimeout.Get())).IgnoreError();
-    // A restore that has begun by now may give its rows an earlier timestamp, and add its users only at its end.
-    if (const Status alone = CheckNoRestore(cluster_, draft_.scope); !alone.ok()) {
+    if (const Status described = DescribeState(cut); !described.ok()) {
       HoldPins(cluster_, cut.id, cut.pins, Duration());
-      return alone;
+      return described;
     }
+    has_state_ = true;
+    ORRERY_RETURN_IF_ERROR(copier_.Save());
+    is_saved_ = true;
+    return Status::Ok();
+  }
+
+  /// Writes the cut into the draft, with the keyspaces and users that belong to it. An error leaves the draft as it is.
+  Status DescribeState(const RawCut& cut) {
+    // A restore that has begun by now may give its rows an earlier timestamp, and add its users only at its end.
+    ORRERY_RETURN_IF_ERROR(CheckNoRestore(cluster_, draft_.scope));
     ORRERY_ASSIGN_OR_RETURN(const KeyspaceLives keyspaces, cluster_.KeyspaceLivesSince(Timestamp(UINT64_MAX)));
     ORRERY_ASSIGN_OR_RETURN(auto deleted_keyspaces, cluster_.DeletedKeyspaces());
     ORRERY_ASSIGN_OR_RETURN(Bytes access, options_.with_access ? cluster_.ExportAccess() : Bytes());
@@ -134,7 +143,7 @@ class ClusterBackup final : public RowSource {
     draft_.at = cut.at;
     draft_.taken_ms = cut.at == Timestamp() ? WallMs(runtime_) : PhysicalMs(cut.at);
     draft_.cut = cut.id;
-    draft_.pins = std::move(cut.pins);
+    draft_.pins = cut.pins;
     // A backup of one keyspace keeps its name, so that CheckKeyspaces notices a deletion.
     if (!draft_.IsPartial()) draft_.keyspaces.clear();
     for (const KeyspaceLife& life : keyspaces.lives) {
@@ -142,9 +151,6 @@ class ClusterBackup final : public RowSource {
     }
     draft_.keyspaces_below = draft_.era == 0 ? 0 : keyspaces.numbers_below;
     draft_.deleted_keyspaces = std::move(deleted_keyspaces);
-    has_state_ = true;
-    ORRERY_RETURN_IF_ERROR(copier_.Save());
-    is_saved_ = true;
     return Status::Ok();
   }
 

@@ -21,7 +21,8 @@ class FenceJob {
   /// Closes the ranges, verifies that they are empty, and lets them accept rows with timestamps later than `after`.
   /// kAlreadyExists names a key that they hold; kConflict names another job that has closed them. kInvalidArgument if
   /// `after` is over a minute ahead of the cluster's time, unless `advances_time` allows moving that time forward.
-  /// `prepare` does what must be older than the rows. It is not called if the job has its timestamps already.
+  /// `prepare` does what must be older than the rows, and its error is returned. It is not called if the job has its
+  /// timestamps already, or if the cluster has no placement driver.
   Status BeginFilling(Timestamp after, bool advances_time = false, const std::function<Status()>& prepare = {});
   /// Opens the ranges to clients, with the job's rows in them. Requires: all rows were acknowledged.
   Status Complete();
