@@ -3,17 +3,13 @@
 #include "runtime/clock.h"
 #include "runtime/runtime.h"
 #include "workloads/admin/cluster_observer.h"
+#include "workloads/admin/undisturbed.h"
 
 namespace orrery {
 namespace {
 
 /// Without a fault or an injection, no client gives an attempt up so soon.
 constexpr Duration kSingleAttemptWithin = milliseconds(100);
-
-/// A short timeout or a failing call may end an attempt at once, while its request is still on its way.
-uint64_t CutAttempts(const WorkloadClient& client) {
-  return client.observer->Injections("timeout.") + client.observer->Injections("error.");
-}
 
 }  // namespace
 

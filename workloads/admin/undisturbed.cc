@@ -6,13 +6,17 @@
 
 namespace orrery {
 
+uint64_t CutAttempts(const WorkloadClient& client) {
+  return client.observer->Injections("timeout.") + client.observer->Injections("error.");
+}
+
 Undisturbed::Undisturbed(const WorkloadClient& client)
     : client_(client), began_(client.runtime.clock.Now()), disturbances_(Disturbances()) {}
 
 uint64_t Undisturbed::Disturbances() const {
   const ClusterObserver& cluster = *client_.observer;
-  return cluster.Restarts() + cluster.Elections() + cluster.Duplicates() + cluster.Injections("error.") +
-         cluster.Injections("timeout.") + cluster.Injections("redis.commit_late");
+  return cluster.Restarts() + cluster.Elections() + cluster.Duplicates() + CutAttempts(client_) +
+         cluster.Injections("redis.commit_late");
 }
 
 bool Undisturbed::holds() const {

@@ -6,6 +6,10 @@
 
 namespace orrery {
 
+/// Counts the injected short timeouts and failing calls so far. Each may end an attempt at once, while its request is
+/// still on its way. Requires: `client.observer`. Does not suspend.
+uint64_t CutAttempts(const WorkloadClient& client);
+
 /// Tracks whether anything has happened since its construction that could fail a request which is tried only once, or
 /// whose failure nobody reports. Requires: `client.observer`. Nothing here suspends.
 class Undisturbed {
