@@ -17,6 +17,7 @@
 #include "client/transaction.h"
 #include "client/txn/region_caller.h"
 #include "faults/cluster/client_host.h"
+#include "faults/recovery/later_cluster.h"
 #include "runtime/fiber/scheduler.h"
 #include "tests/cluster/cluster_fixture.h"
 #include "workloads/backup/memory_store.h"
@@ -28,10 +29,6 @@ constexpr uint64_t kFarRegions = 400;
 
 Bytes FarKey(uint64_t number) {
   return fmt::format("k{:05}", number % kFarRegions);
-}
-
-backup::Cluster OneStoreClient(faults::ClientHost& host) {
-  return {host.runtime(), host.rpc(), host.kv(), &host.pd(), {.stores = {StoreId(1)}}, seconds(60)};
 }
 
 TEST_CASE("Backup: the round trips of a consistent cut do not grow with the regions") {
@@ -51,7 +48,7 @@ TEST_CASE("Backup: the round trips of a consistent cut do not grow with the regi
   cluster.world().SlowLink({far}, {NodeId(1)}, 500);
   std::optional<Result<backup::Manifest>> made;
   const auto back_up = [&](faults::ClientHost& host) {
-    backup::Cluster source = OneStoreClient(host);
+    backup::Cluster source = faults::BackupClusterOf(host, seconds(60));
     MemoryObjectStore store;
     backup::Repository repository(store);
     made = backup::CreateBackup(source, repository, {.source = "far", .scope = backup::ScopeOf(std::nullopt, true)});
@@ -108,14 +105,14 @@ TEST_CASE("Backup: its moment never lies within a restore, whose keyspaces and u
     std::optional<Result<backup::Manifest>> made;
     Timestamp restored_at;
     const auto back_up = [&](faults::ClientHost& host) {
-      backup::Cluster source = OneStoreClient(host);
+      backup::Cluster source = faults::BackupClusterOf(host, seconds(60));
       MemoryObjectStore store;
       backup::Repository repository(store);
       made = backup::CreateBackup(source, repository, {.source = "far", .scope = scope, .raw_per_key = raw_per_key});
     };
     const auto restore = [&](faults::ClientHost& host) {
       host.runtime().scheduler.SleepFor(milliseconds(delay_ms));
-      backup::Cluster target = OneStoreClient(host);
+      backup::Cluster target = faults::BackupClusterOf(host, seconds(60));
       backup::FenceJob job(target, backup::NewFence(target, "restore", scope).value());
       REQUIRE(job.BeginFilling(Timestamp()).ToString() == "OK");
       restored_at = job.fence().commit;
@@ -149,12 +146,12 @@ TEST_CASE("Restore: there is no moment that has its rows and lacks its keyspaces
     const std::unique_ptr<Transaction> writer = host.transactions().Begin({}, deadline).value();
     REQUIRE(writer->Put("key", "value", deadline).ok());
     REQUIRE(writer->Commit(deadline).ok());
-    backup::Cluster source = OneStoreClient(host);
+    backup::Cluster source = faults::BackupClusterOf(host, seconds(60));
     const backup::CreateOptions options{.source = "test", .scope = backup::ScopeOf(std::nullopt, true)};
     manifest = backup::CreateBackup(source, repository, options).value();
   });
   in_new_cluster([&](faults::ClientHost& host) {
-    backup::Cluster target = OneStoreClient(host);
+    backup::Cluster target = faults::BackupClusterOf(host, seconds(60));
     const backup::RestoreOptions options{.source = "test", .target = manifest.scope, .advances_time = true};
     REQUIRE(backup::Restore(target, repository, manifest, options).status().ToString() == "OK");
     const std::vector<KeyspaceLife> lives = target.KeyspaceLivesSince(Timestamp()).value().lives;

@@ -15,6 +15,7 @@
 #include "client/feed/change_feed.h"
 #include "client/transaction.h"
 #include "faults/cluster/client_host.h"
+#include "faults/recovery/later_cluster.h"
 #include "runtime/fiber/scheduler.h"
 #include "tests/cluster/cluster_fixture.h"
 #include "workloads/backup/memory_store.h"
@@ -34,10 +35,6 @@ Bytes FilledValue(uint64_t number) {
   return FilledKey(number) + Bytes(number % 4 == 0 ? 0 : kLongFilledBytes, 'v');
 }
 
-backup::Cluster BackupClient(faults::ClientHost& host) {
-  return {host.runtime(), host.rpc(), host.kv(), &host.pd(), {.stores = host.kv().router().stores()}, seconds(30)};
-}
-
 /// A backup of raw and transactional keys in about 80 segments, and an empty cluster of three stores.
 class FillFixture {
  public:
@@ -55,7 +52,7 @@ class FillFixture {
     Result<backup::RestoreReport> report = Status(StatusCode::kTimeout, "the restore has not ended");
     const auto restore = [&](faults::ClientHost& host) {
       host.runtime().scheduler.SleepFor(seconds(1));  // The other process begins first.
-      backup::Cluster cluster = BackupClient(host);
+      backup::Cluster cluster = faults::BackupClusterOf(host, seconds(30));
       const backup::RestoreOptions options{
           .job = {.request_bytes = 1, .is_interrupted = [this] { return is_stopped_; }},
           .source = "test",
@@ -85,7 +82,7 @@ class FillFixture {
 
   void Abort() {
     REQUIRE(target_->RunOnClients({[&](faults::ClientHost& host) {
-      backup::Cluster cluster = BackupClient(host);
+      backup::Cluster cluster = faults::BackupClusterOf(host, seconds(30));
       const std::vector<Fence> fences = cluster.ListFences(manifest_.scope).value();
       REQUIRE(fences.size() == 1);
       REQUIRE(backup::FenceJob(cluster, fences.front()).Abort().ToString() == "OK");
@@ -120,7 +117,7 @@ class FillFixture {
         REQUIRE(writer->Put(FilledKey(number), FilledValue(number), deadline).ok());
       }
       REQUIRE(writer->Commit(deadline).ok());
-      backup::Cluster cluster = BackupClient(host);
+      backup::Cluster cluster = faults::BackupClusterOf(host, seconds(30));
       const backup::CreateOptions options{.job = {.segment_bytes = 4 * kLongFilledBytes, .request_bytes = 1},
                                           .source = "test",
                                           .scope = backup::ScopeOf(std::nullopt, true)};
