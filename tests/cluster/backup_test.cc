@@ -86,6 +86,28 @@ TEST_CASE("Backup: a confirmation that is refused as busy is repeated, and the c
   CHECK(cluster.ProbeCount("backup.cut_retried") == 0);
 }
 
+TEST_CASE("Backup: a failure between the cut and the first saved state leaves no pin behind") {
+  Cluster cluster({.stores = 1, .founders = 1, .clients = 1, .placement = true, .replicas = 1});
+  REQUIRE(cluster.Initialise().ok());
+  REQUIRE(cluster.Finalize().ok());
+  REQUIRE(cluster.Put("key", "value").ok());
+  REQUIRE(cluster.RunOnClients({[](faults::ClientHost& host) {
+    host.rpc().set_send_check([has_pinned = false](RpcMethod method) mutable {
+      has_pinned |= method == StoreMethod::kPin;
+      const bool fails = has_pinned && method == PdAdminMethod::kKeyspaceHistory;
+      return fails ? Status(StatusCode::kInvalidArgument, "refused after the cut") : Status::Ok();
+    });
+    backup::Cluster source = faults::BackupClusterOf(host, seconds(60));
+    MemoryObjectStore store;
+    backup::Repository repository(store);
+    const auto made = backup::CreateBackup(
+        source, repository, {.source = "one", .scope = backup::ScopeOf(std::nullopt, true), .hold = seconds(10)});
+    CHECK(made.status().message().contains("refused after the cut"));
+    host.runtime().scheduler.SleepFor(seconds(30));
+  }}));
+  CHECK(cluster.ProbeCount("server.backup.pin_expired") == 0);
+}
+
 TEST_CASE("Backup: its moment never lies within a restore, whose keyspaces and users may still be missing") {
   Cluster cluster({.stores = 1, .founders = 1, .clients = 2, .placement = true, .replicas = 1});
   REQUIRE(cluster.Initialise().ok());
