@@ -139,16 +139,19 @@ RequestSender::Next RequestSender::TryRegion(const Route& route, const Request& 
                                              SendOutcome& outcome) {
   const StoreId store = route->router.Target();
   const std::optional<Bytes> bytes = request.encode({route->region, store, outcome.failures > 0});
-  if (!bytes) return LeaveRegion(route, outcome);
+  if (!bytes) {
+    const Next next = LeaveRegion(route, outcome);
+    // A member has named a leader that joined later. That store knows the new members, even if no other in reach does.
+    if (route->region.MemberOn(store) == nullptr) regions_.router().Confirm(store);
+    return next;
+  }
   const size_t unanswered_before = route->unanswered;
   const std::optional<Caller::Failure> failure = Call(*route, request, *bytes, deadline, outcome);
   if (!failure) return Next::kDone;
   if (!failure->in_response) {
     const Next next = Redirect(route->router, *failure);
-    if (route->unanswered >= 2 * route->region.members.size()) {
-      regions_.AskAnother();  // All members may have been replaced since.
-      return LeaveRegion(route, outcome);
-    }
+    // All members may have been replaced since.
+    if (route->unanswered >= 2 * route->region.members.size()) return LeaveRegion(route, outcome);
     const KeyPlace begin{.row_key = route->region.begin};
     const bool is_suspect = route->unanswered > unanswered_before && route->unanswered >= route->router.stores().size();
     if (is_suspect && !deadline.PassedAt(runtime_.clock.Now())) regions_.Find(begin, deadline).IgnoreError();
@@ -165,14 +168,18 @@ RequestSender::Next RequestSender::TryRegion(const Route& route, const Request& 
       regions_.known().Learn(failure->detail->regions);
       return LeaveRegion(route, outcome);
     case StatusCode::kNotMember:
-    case StatusCode::kWrongTarget: regions_.AskAnother(); return LeaveRegion(route, outcome);
+    case StatusCode::kWrongTarget: return LeaveRegion(route, outcome);
     default: return Next::kAwaitLeader;
   }
 }
 
-/// Evicts the route, unless a newer one has taken its place, and ends the request.
+/// Evicts the route, unless a newer one has taken its place, and ends the request. The store that told of an evicted
+/// route may be cut off from the others and tell the same again, so the next lookup goes to another.
 RequestSender::Next RequestSender::LeaveRegion(const Route& route, SendOutcome& outcome) {
-  if (regions_.known().Find(KeyPlace{.row_key = route->region.begin}) == route) regions_.known().Forget(*route);
+  if (regions_.known().Find(KeyPlace{.row_key = route->region.begin}) == route) {
+    regions_.known().Forget(*route);
+    regions_.AskAnother();
+  }
   outcome.status = Status(StatusCode::kEpochNotMatch, ToString(route->region) + " is another one now");
   return Next::kDone;
 }

@@ -124,8 +124,6 @@ Result<StoreAnswer> RegionChannel::AskLeader(const ModelledMethod& method, Messa
     RegionRefusal refusal = RefusalOf(*error);
     // Each API version spells the borders of these regions differently, so the region is looked up again instead.
     refusal.detail.regions.clear();
-    // The store that named the outdated region may be cut off, and would name it for as long as that lasts.
-    if (refusal.status.code() == StatusCode::kEpochNotMatch) sender_.regions().AskAnother();
     return refusal;
   };
   // A client waits 30 s for each attempt at a read that may be long. An episode has few keys, and gives up sooner.
