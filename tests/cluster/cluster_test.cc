@@ -1,7 +1,5 @@
 #include <doctest/doctest.h>
 
-#include "client/txn/region_caller.h"
-#include "faults/cluster/client_host.h"
 #include "tests/cluster/cluster_fixture.h"
 
 using namespace orrery;
@@ -436,38 +434,6 @@ TEST_CASE("Cluster: an empty directory does not start unless it is said to be ne
   cluster.world().RunFor(seconds(1));
   REQUIRE(cluster.world().exits().size() == 1);
   CHECK(cluster.world().exits().front().reason.code() == StatusCode::kNotFound);
-}
-
-TEST_CASE("Cluster: a client whose store is cut off finds a leader that joined the region afterwards") {
-  std::vector<StoreId> endpoints;
-  SUBCASE("it knows another store") {
-    endpoints = {k2, k1};
-  }
-  SUBCASE("it knows no other store") {
-    endpoints = {k2};
-  }
-  Cluster cluster({.stores = 4, .clients = 1});
-  REQUIRE(cluster.Initialise().ok());
-  REQUIRE(cluster.Put("a", "1").ok());
-  cluster.world().Partition({NodeIdOf(k2)}, {NodeIdOf(k1), NodeIdOf(k3), NodeIdOf(k4)});
-  REQUIRE(cluster.Put("a", "2").ok());
-  REQUIRE(cluster.Change({k4}, {k2}).ok());
-  REQUIRE(cluster.RunOnClients({[&](faults::ClientHost& host) {
-    REQUIRE(host.admin().TransferLeader(k4, host.DeadlineIn(seconds(10))).ok());
-    host.runtime().scheduler.SleepFor(seconds(1));
-    const Deadline deadline = host.DeadlineIn(seconds(10));
-    RegionCaller regions(host.runtime(), host.rpc(), {.stores = endpoints});
-    kvrpcpb::RawGetRequest request;
-    request.set_key("a");
-    kvrpcpb::RawGetResponse response;
-    const Status read = regions.AtPlace({RowKey(KeyMode::kRaw, Keyspace(), "a")}, deadline, [&](const auto& route) {
-      return regions.Ask(route, StoreMethod::kRawGet, request, response, deadline);
-    });
-    REQUIRE(read.ToString() == "OK");
-    CHECK(regions.Locate({RowKey(KeyMode::kRaw, Keyspace(), "a")}, deadline).value()->router.Target() == k4);
-    CHECK(response.value() == "2");
-    CHECK(KvClient(host.runtime(), host.rpc(), {.stores = endpoints}).Get("a", host.DeadlineIn(seconds(10))).ok());
-  }}));
 }
 
 TEST_CASE("Cluster: a read under a lease does not outlive it") {

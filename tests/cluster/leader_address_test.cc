@@ -2,6 +2,7 @@
 
 #include "client/region_finder.h"
 #include "client/store_tracker.h"
+#include "client/txn/region_caller.h"
 #include "faults/cluster/client_host.h"
 #include "faults/inject/message_filters.h"
 #include "runtime/address_book.h"
@@ -133,6 +134,40 @@ TEST_CASE("Leader address: stores that have left the placement driver say where 
   scene.MoveLeader(kPdRegion);
   scene.RemoveFounders(kPdRegion);
   CHECK(scene.Read().ToString() == "OK");
+}
+
+TEST_CASE("Leader address: a client whose store is cut off finds a leader that joined the region afterwards") {
+  constexpr StoreId kCutOff(2);
+  std::vector<StoreId> endpoints;
+  SUBCASE("it knows another store") {
+    endpoints = {kCutOff, StoreId(1)};
+  }
+  SUBCASE("it knows no other store") {
+    endpoints = {kCutOff};
+  }
+  Cluster cluster({.stores = 4, .clients = 1});
+  REQUIRE(cluster.Initialise().ok());
+  REQUIRE(cluster.Put("a", "1").ok());
+  cluster.world().Partition({NodeIdOf(kCutOff)}, {NodeId(1), NodeId(3), NodeIdOf(kUnlistedStore)});
+  REQUIRE(cluster.Put("a", "2").ok());
+  REQUIRE(cluster.Change({kUnlistedStore}, {kCutOff}).ok());
+  REQUIRE(cluster.RunOnClients({[&](faults::ClientHost& host) {
+    REQUIRE(host.admin().TransferLeader(kUnlistedStore, host.DeadlineIn(seconds(10))).ok());
+    host.runtime().scheduler.SleepFor(seconds(1));
+    const Deadline deadline = host.DeadlineIn(seconds(10));
+    RegionCaller regions(host.runtime(), host.rpc(), {.stores = endpoints});
+    kvrpcpb::RawGetRequest request;
+    request.set_key("a");
+    kvrpcpb::RawGetResponse response;
+    const Status read = regions.AtPlace({RowKey(KeyMode::kRaw, Keyspace(), "a")}, deadline, [&](const auto& route) {
+      return regions.Ask(route, StoreMethod::kRawGet, request, response, deadline);
+    });
+    REQUIRE(read.ToString() == "OK");
+    CHECK(regions.Locate({RowKey(KeyMode::kRaw, Keyspace(), "a")}, deadline).value()->router.Target() ==
+          kUnlistedStore);
+    CHECK(response.value() == "2");
+    CHECK(KvClient(host.runtime(), host.rpc(), {.stores = endpoints}).Get("a", host.DeadlineIn(seconds(10))).ok());
+  }}));
 }
 
 TEST_CASE("Store tracking: an idle client outlasts the only store that it began with") {
