@@ -117,7 +117,7 @@ DuplicateSearch::Whereabouts DuplicateSearch::QueryWitnesses(Duration timeout) {
 }
 
 /// The registered address, which the leader knows even if it runs release 0.1.0 or holds no data; empty if no member
-/// says. Each is asked once: when the whole cluster starts, there is no leader to wait for.
+/// says. Only a busy member is asked again: when the whole cluster starts, there is no leader to wait for.
 std::string DuplicateSearch::QueryPd(Duration timeout) {
   for (const auto& [member, overview] :
        Caller(client_, rpc_).CallAll(drivers_, {PdMethod::kOverview}, In(timeout), DecodePd<PdOverview>)) {
